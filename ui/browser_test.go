@@ -156,6 +156,7 @@ func startRack(t *testing.T, a rackArgs) string {
 	}})
 	cfg := Config{API: netreporttest.With(r.Config()), Static: os.DirFS("static"), Reload: true, Manual: os.DirFS(".."), Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
+	cfg.API.ImageLacksLogin = func(digest string) bool { return digest == lockedDigest }
 	cfg.API.Unregistered = &storedImages{images: a.Unregistered}
 	cfg.API.Examine = func(context.Context) types.DoctorReport { return *r.examination.Load() }
 	u, err := New(cfg)
@@ -213,6 +214,10 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 			report.Inventory.Disks = apitest.FileServerDisks(fmt.Sprint(n), 6)
 			r.do(report)
 		}
+	case "cloud-image": // it has no login of its own
+		image := apitest.ReadyImage()
+		image.Name, image.Digest = "cloud", lockedDigest
+		r.do(fleet.PutImage{Image: image})
 	case "with-disks": // a new machine with these disks
 		report := rackReport(i, wire.Contents{})
 		report.Inventory.Disks = a.Disks
@@ -398,3 +403,6 @@ func (r *rack) finish(i int) {
 	r.do(fleet.FinishInstall{TaskID: rackID("t", i), Generation: 1, SessionHash: rackID("s", i)})
 	r.do(fleet.ReportUp{PhoneToken: rackID("token", i), Hostname: rackID("web", i), IP: rackIP(i)})
 }
+
+// lockedDigest is that of the only image without a login of its own.
+var lockedDigest = strings.Repeat("c1", 32)

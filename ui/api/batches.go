@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
@@ -69,7 +70,12 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	item := b.Items[i]
 	v := types.BatchItem{MachineID: item.MachineID, Name: item.Name, TaskID: item.TaskID}
 	if m := st.Machine(item.MachineID); m != nil && m.Name != item.Name {
-		v.Name, v.Hostname = m.Name, item.Name
+		v.Name = m.Name
+		// The names also differ if the machine has been renamed since.
+		t := st.Task(item.TaskID)
+		if t != nil && t.Status != wire.StatusCompleted && t.Spec.Hostname == item.Name {
+			v.Hostname = item.Name
+		}
 	}
 	switch b.Steps[i] {
 	case fleet.StepNetboot, fleet.StepSecond:

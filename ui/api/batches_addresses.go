@@ -11,8 +11,10 @@ import (
 
 // checkAddresses leaves out the machines that would get the same address. Records cannot share one, but
 // labels can. A machine outside the batch is only a warning: racks may repeat a network that is not routed.
-func (d *batchDraft) checkAddresses() {
-	rows := slices.DeleteFunc(slices.Clone(d.rows), func(row *draftRow) bool { return row.err != nil })
+func (d *batchDraft) checkAddresses(st *fleet.State) {
+	rows := slices.DeleteFunc(slices.Clone(d.rows), func(row *draftRow) bool {
+		return row.err != nil || row.machine == nil || row.task.Approval != nil
+	})
 	inBatch, elsewhere := map[string][]*fleet.Machine{}, map[string][]*fleet.Machine{}
 	own := map[*draftRow][]string{}
 	drafted := map[string]bool{}
@@ -27,10 +29,10 @@ func (d *batchDraft) checkAddresses() {
 		return
 	}
 	batchID := rows[0].task.BatchID // empty for a new batch
-	for _, m := range d.state.Machines() {
+	for _, m := range st.Machines() {
 		holders := elsewhere
-		spec, _ := d.state.InstalledWith(m)
-		if t := d.state.OpenTask(m); t != nil {
+		spec, _ := st.InstalledWith(m)
+		if t := st.OpenTask(m); t != nil {
 			spec = t.Spec
 			if batchID != "" && t.BatchID == batchID {
 				holders = inBatch
@@ -51,7 +53,8 @@ func (d *batchDraft) checkAddresses() {
 			rival, holder := otherThan(row.machine, inBatch[address]), otherThan(row.machine, elsewhere[address])
 			switch {
 			case rival != nil:
-				row.err = fmt.Errorf("machines %s and %s would both get IP address %s; change the address label on one of them", row.machine.Name, rival.Name, address)
+				err := fmt.Errorf("machines %s and %s would both get IP address %s; change the address label on one of them", row.machine.Name, rival.Name, address)
+				d.leaveOutOrWarn(row, duplicateAddressTitle, err)
 			case holder != nil:
 				text := fmt.Sprintf("machine %s also has IP address %s; this only works if the machines are on separate networks", holder.Name, address)
 				row.warnings = append(row.warnings, view.Warnings(duplicateAddressTitle, text)...)

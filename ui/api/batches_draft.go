@@ -17,7 +17,9 @@ import (
 
 // batchDraft is what an approval would do. The review shows it, and the approval works it out again.
 type batchDraft struct {
-	state    *fleet.State // a copy, so that a thousand plans are not made under the lock
+	state *fleet.State             // a copy, so that a thousand plans are not made under the lock
+	live  func(func(*fleet.State)) // Cluster.View, which takes the copy's place in reviewOne
+
 	preset   string
 	settings fleet.Settings
 	without  []string
@@ -32,9 +34,11 @@ type batchDraft struct {
 
 type draftRow struct {
 	machine  *fleet.Machine
-	task     *fleet.Task // without an ID if it is new; may be nil with err
-	replaces *fleet.Task // unapproved; may be nil
-	warnings []types.Notice
+	task     *fleet.Task    // without an ID if it is new; may be nil with err
+	replaces *fleet.Task    // unapproved; may be nil
+	profile  *fleet.Profile // if it is booted; the task then only carries its plan
+	warnings []types.Notice // from the path and from checkDraft
+	notices  []types.Notice // those and the ones that collectNotices adds
 	concerns []string
 	err      error
 	restart  bool // it was asked for, even if the task has none because the machine is off
@@ -42,6 +46,7 @@ type draftRow struct {
 	failures        knownFailures
 	sessionLockouts []string
 
+	isOutdated       bool // its disks may have been written since its inventory
 	formatsDisks     bool // its user data does
 	discardsTemplate bool // cloud-init does, because the machine lacks a variable
 
@@ -152,8 +157,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	if err != nil {
 		return nil, err
 	}
-	d.checkRows(s.newFailureCheck())
-	s.checkHardware(d)
+	s.checkDraft(d)
 	return d, nil
 }
 
@@ -265,18 +269,14 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 		}
 		row := &draftRow{machine: m, task: t, restart: restart, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, t.Spec.Settings, s.cfg.Now()))}
 		row.err = cmp.Or(row.err, d.state.CheckArming(t, restart, s.cfg.Now()))
-		if row.task.Review != "" {
-			row.warnings = view.Warnings("Needs another review", row.task.Review)
-		}
 		d.rows = append(d.rows, row)
 	}
-	d.checkRows(s.newFailureCheck())
-	s.checkHardware(d)
+	s.checkDraft(d)
 	return d, nil
 }
 
-// checkRows compares each task's first-boot files with its machine.
-func (d *batchDraft) checkRows(failures failureCheck) {
+// checkFirstBoots compares each task's first-boot files with its machine.
+func (d *batchDraft) checkFirstBoots(failures failureCheck) {
 	type files struct {
 		image, userData, network string
 		keys                     int
@@ -284,14 +284,16 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 	}
 	checked, addresses := map[files]firstBootCheck{}, map[string]int{}
 	for _, row := range d.rows {
-		if row.err != nil {
+		if row.err != nil || row.profile != nil {
 			continue
 		}
 		sp := row.task.Spec
 		key := files{sp.Image, sp.UserData, sp.NetworkConfig, len(sp.SSHKeys), sp.Network != nil}
 		check, ok := checked[key]
 		if !ok {
-			check = checkFirstBoot(sp, d.state.Image(sp.Image).System())
+			var image *fleet.Image
+			d.read(func(st *fleet.State) { image = st.Image(sp.Image) })
+			check = checkFirstBoot(sp, image.System())
 			checked[key] = check
 		}
 		check = check.withPlan(row.task.Plan)
@@ -299,11 +301,16 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 		row.formatsDisks = check.formatsDisks
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last
-		row.warnings, row.err = append(row.warnings, firstBootNotices(warnings[max(0, len(warnings)-most):])...), err
-		row.failures = failures.find(row.task.Plan, check)
-		row.warnings = row.failures.amend(row.warnings)
-		row.sessionLockouts = row.findSessionLockouts(check)
-		if row.task.Problem != "" {
+		row.warnings = append(row.warnings, firstBootNotices(warnings[max(0, len(warnings)-most):])...)
+		if err != nil {
+			d.leaveOutOrWarn(row, "", err)
+		}
+		if row.task.Approval == nil {
+			row.failures = failures.find(row.task.Plan, check)
+			row.warnings = row.failures.amend(row.warnings)
+			row.sessionLockouts = row.findSessionLockouts(check)
+		}
+		if row.task.Problem != "" && d.live == nil { // reviewOne adds it after the other checks
 			row.err = errors.New(row.task.Problem)
 		}
 		if address := check.network.needs.Address; address != "" && row.err == nil {
@@ -313,5 +320,4 @@ func (d *batchDraft) checkRows(failures failureCheck) {
 			}
 		}
 	}
-	d.checkAddresses()
 }

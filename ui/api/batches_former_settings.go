@@ -17,7 +17,6 @@ func (s *Server) formerSettings(ctx context.Context, st *fleet.State, b *fleet.B
 	}
 	present := s.PresenterFor(auth.CallerOf(ctx))
 	var tasks []*fleet.Task
-	var all []fleet.Settings
 	var correction string
 	for i, item := range b.Items {
 		m := st.Machine(item.MachineID)
@@ -29,13 +28,22 @@ func (s *Server) formerSettings(ctx context.Context, st *fleet.State, b *fleet.B
 		case t == nil || !present.ShowsSecretsOf(t):
 		case t.ID == item.TaskID:
 			tasks = append(tasks, t)
-			all = append(all, t.Spec.Settings)
 		case fleet.BatchResult(b, i) == fleet.UserDataFailed && t.CameUp != nil && !hasFailedUserData(m):
 			correction = t.Spec.UserData
 		}
 	}
 	if len(tasks) == 0 {
 		return nil
+	}
+	return settingsOfTasks(st, tasks, correction)
+}
+
+// settingsOfTasks returns the request that repeats what the tasks have in common. correction is user data that has
+// worked in place of theirs, or "".
+func settingsOfTasks(st *fleet.State, tasks []*fleet.Task, correction string) *types.FormerSettings {
+	var all []fleet.Settings
+	for _, t := range tasks {
+		all = append(all, t.Spec.Settings)
 	}
 	shared, differing := sharedSettings(all)
 	if slices.Contains(differing, "network") || slices.Contains(differing, "network_config") {

@@ -53,7 +53,7 @@ func lifeText(life time.Duration) string {
 
 // nextBootNotices warns that a machine which is already in the agent does not wait for another boot.
 func nextBootNotices(m *fleet.Machine, t *fleet.Task) []types.Notice {
-	if !t.IsForNextBoot() || !m.RunsAgent() {
+	if m == nil || t.Approval != nil || !t.IsForNextBoot() || !m.RunsAgent() {
 		return nil
 	}
 	return view.Warnings("Starts at once", "the machine has already booted the agent, so the "+t.Spec.Work()+" starts as soon as it is approved")

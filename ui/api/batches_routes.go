@@ -158,6 +158,7 @@ func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, er
 	}
 	review := s.review(ctx, d)
 	review.Former = s.formerSettings(ctx, d.state, d.state.Batch(in.ID))
+	review.RepairFrom = s.repairFrom(ctx, d)
 	return &reviewOut{review}, nil
 }
 

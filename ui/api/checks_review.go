@@ -122,10 +122,12 @@ func (s *Server) refuseNewTask(ctx context.Context, cmd fleet.CreateTask, m *fle
 func (s *Server) checkHardware(d *batchDraft) {
 	present := s.Presenter()
 	for _, row := range d.rows {
-		if row.err != nil {
+		if row.err != nil || row.machine == nil {
 			continue
 		}
-		j := judgeWith(present, row.machine, d.state.Task(row.machine.TaskID), row.task.Spec.Settings)
+		var latest *fleet.Task
+		d.read(func(st *fleet.State) { latest = st.Task(row.machine.TaskID) })
+		j := judgeWith(present, row.machine, latest, row.task.Spec.Settings)
 		if row.task.PlanHash != "" {
 			row.err = j.refusal
 		}

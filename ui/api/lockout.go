@@ -25,6 +25,8 @@ type knownFailures struct {
 	settings string // that would have no effect
 	userData string // may quote the user data
 	login    string
+
+	fields []string // the settings that repair them
 }
 
 func (f knownFailures) reasons() []string {
@@ -83,7 +85,36 @@ func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailur
 	if reason := whyNoLogin(plan, files); reason != "" && c.hasNoOwnLogin(plan.Image.Digest) {
 		f.login = reason
 	}
+	f.fields = f.repairedBy(plan, files)
 	return f
+}
+
+// repairedBy names the setting that each reason advises changing.
+func (f knownFailures) repairedBy(plan *wire.Plan, files firstBootCheck) (fields []string) {
+	readsNothing := readsNoFirstBootData(plan, files.system)
+	if len(f.boot) > 0 {
+		fields = append(fields, "image")
+	}
+	if f.userData != "" {
+		fields = append(fields, "user_data")
+	}
+	switch {
+	case f.settings == "":
+	case readsNothing || files.system == wire.ConfigTalosMetal:
+		fields = append(fields, "image")
+	default:
+		fields = append(fields, "network")
+	}
+	switch {
+	case f.login == "":
+	case readsNothing:
+		fields = append(fields, "image")
+	case files.hasKeys:
+		fields = append(fields, "user_data")
+	default:
+		fields = append(fields, "ssh_keys")
+	}
+	return fields
 }
 
 func (c failureCheck) hasNoOwnLogin(digest string) bool {

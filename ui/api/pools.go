@@ -147,27 +147,25 @@ func (s *Server) deletePool(ctx context.Context, in *poolName) (*nothing, error)
 }
 
 func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, error) {
-	st := s.newDraft().state
+	d := s.newDraft()
+	st := d.state
 	p := st.MachinePool(in.Name)
 	if p == nil {
 		return nil, fleet.NoPool(in.Name)
 	}
-	v := types.Review{Erase: p.Erase, Machines: []types.ReviewRow{}}
-	var consents []*fleet.Consent
-	restore := s.lastRestore()
 	for _, m := range membersByName(st, p) {
 		isStuck := m.Membership.EraseTask != "" && st.OpenTask(m) == nil // more may be out of reach than was approved
-		if !m.NeedsPoolApproval() && !isStuck {
-			continue
+		if m.NeedsPoolApproval() || isStuck {
+			d.rows = append(d.rows, draftMember(st, m))
 		}
-		t := st.DraftMember(m)
-		row := s.memberRow(st, m, t)
-		if row.HasData && (predatesRestore(m, restore) || !m.RunsAgent()) {
-			markBlankDisksOutdated(&row)
-		}
-		v.Machines = append(v.Machines, row)
-		if row.Problem == "" {
-			consents = append(consents, &t.Consent)
+	}
+	s.checkDraft(d)
+	v := types.Review{Erase: p.Erase, Machines: s.reviewRows(ctx, d)}
+	var consents []*fleet.Consent
+	for i, row := range d.rows {
+		s.showAsMember(&v.Machines[i], st, row.machine)
+		if row.err == nil {
+			consents = append(consents, &row.task.Consent)
 		}
 	}
 	v.Warnings = takeCommonWarnings(v.Machines)
@@ -176,48 +174,33 @@ func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, erro
 	return &reviewOut{v}, nil
 }
 
-func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) types.ReviewRow {
-	draft := &draftRow{machine: m, task: t, err: st.CheckMember(m)}
-	if t.Problem != "" {
-		draft.err = errors.New(t.Problem)
+func draftMember(st *fleet.State, m *fleet.Machine) *draftRow {
+	row := &draftRow{machine: m, task: st.DraftMember(m), err: st.CheckMember(m)}
+	if row.task.Problem != "" {
+		row.err = errors.New(row.task.Problem)
 	}
-	row := s.reviewRow(st, draft)
-	row.HasData, row.Notes = draft.err == nil && st.IsErasedOnApproval(m), nil
+	// Other approvals are cancelled if a blank disk turns out to hold data, but that of a pool erases the disk anyway.
+	row.isOutdated = st.IsErasedOnApproval(m) && !m.RunsAgent()
+	return row
+}
+
+// showAsMember adds to a row what is special about a standing approval.
+func (s *Server) showAsMember(row *types.ReviewRow, st *fleet.State, m *fleet.Machine) {
+	row.HasData, row.Notes = row.Problem == "" && st.IsErasedOnApproval(m), nil
 	if !row.HasData { // nothing is erased now, so the machine is not started
 		start := view.StartNotices(m, row.Start)
 		row.Notices = slices.DeleteFunc(row.Notices, func(n types.Notice) bool { return slices.Contains(start, n) })
 		row.Start = nil
 	}
 	if m.Allocation() != nil {
-		addWarnings(&row, view.Warnings("Holder keeps the machine", view.HolderWarnings(m, s.cfg.Now())...))
+		addWarnings(row, view.Warnings("Holder keeps the machine", view.HolderWarnings(m, s.cfg.Now())...))
 	}
 	if !m.HasBMC() {
 		const text = "no BMC is configured, so the machine must be rebooted manually each time it is returned"
-		addWarnings(&row, view.Warnings("No BMC", text))
+		addWarnings(row, view.Warnings("No BMC", text))
 	}
 	if doubt := view.UnverifiedText(m); doubt != "" {
-		addWarnings(&row, view.Warnings("BMC may belong to another machine", doubt))
-	}
-	return row
-}
-
-// markBlankDisksOutdated is for a machine whose inventory may be old. Other approvals are cancelled if a blank disk
-// turns out to hold data, but that of a pool erases the disk anyway.
-func markBlankDisksOutdated(row *types.ReviewRow) {
-	for i, d := range row.DiskContents {
-		if d.Role == types.RoleBlank {
-			row.DiskContents[i].Role = types.RoleData
-			row.DiskContents[i].Text = "may be in use (blank when last seen)"
-		}
-	}
-	for i, d := range row.Emptied {
-		row.Emptied[i].ContentsText = row.ContentsOf(d.DiskID).Text
-	}
-	for i, d := range row.Used {
-		row.Used[i].ContentsText = row.ContentsOf(d.DiskID).Text
-	}
-	if row.Erase != nil {
-		row.Contents = row.ContentsOf(row.Erase.DiskID).Text
+		addWarnings(row, view.Warnings("BMC may belong to another machine", doubt))
 	}
 }
 

@@ -35,7 +35,7 @@ func (s *Server) unfitFor(install types.AllocationInstall, ids []string) (map[st
 	unfit := map[string]string{}
 	for _, row := range d.rows {
 		row.err = cmp.Or(row.err, names.Check(row.machine))
-		v := s.reviewRow(d.state, row)
+		v := s.reviewRow(d, row)
 		unfit[v.MachineID] = cmp.Or(whyRefused(v, install), strings.Join(v.OtherConcerns(), "; "))
 	}
 	return unfit, nil

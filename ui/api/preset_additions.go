@@ -148,10 +148,10 @@ func droppedUserDataNotices(preset cloudinit.Preset, sp fleet.Spec) []types.Noti
 }
 
 // droppedNotices is droppedFromPresetNotices for a row, whose task may be new.
-func (d *batchDraft) droppedNotices(row *draftRow) []types.Notice {
+func (d *batchDraft) droppedNotices(st *fleet.State, row *draftRow) []types.Notice {
 	sp := row.task.Spec
-	if row.task.ID == "" {
-		sp.Overrides = overridesOf(d.state, row.machine, sp, d.reinstall && d.preset == "")
+	if row.task.ID == "" && row.machine != nil {
+		sp.Overrides = overridesOf(st, row.machine, sp, d.reinstall && d.preset == "")
 	}
-	return droppedFromPresetNotices(d.state, row.machine, sp, d.without)
+	return droppedFromPresetNotices(st, row.machine, sp, d.without)
 }

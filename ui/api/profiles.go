@@ -13,7 +13,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -218,6 +217,9 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 		return nil, err
 	}
 	preview.Start, preview.Second.After = s.bootStart(m, preview.Plan != nil), -1
+	if preview.Plan != nil {
+		s.reviewBoot(ctx, &preview, m, p)
+	}
 	if p.Erases {
 		consent := fleet.Consent{PlanHash: preview.PlanHash}
 		if m.NextBoot != nil {
@@ -230,6 +232,15 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 		v.ChosenDisks = p.ChosenDisks(in.AlsoDisks)
 	}
 	return &struct{ Body types.BootPreview }{v}, nil
+}
+
+// reviewBoot adds the review to the preview of a profile that erases.
+func (s *Server) reviewBoot(ctx context.Context, preview *types.Preview, m *fleet.Machine, p *fleet.Profile) {
+	row := &draftRow{machine: m, profile: p, task: taskOfPreview(*preview, fleet.Spec{})}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		row.warnings = view.Warnings("Profile leaves out a setting", unusedSettings(st, m, p)...)
+	})
+	s.reviewOne(ctx, &batchDraft{rows: []*draftRow{row}}, nil).addTo(preview)
 }
 
 // bootPlan returns the plan for booting a profile, or why there is none.
@@ -250,6 +261,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 		return p, types.Preview{}, err
 	}
 	var plan wire.Plan
+	disk = cmp.Or(disk, m.Disk)
 	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
 		disk, alsoDisks = n.Disk, n.AlsoDisks // a second person approves what the first has asked for
 	}
@@ -265,10 +277,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	case err != nil:
 		return p, refusedPreview(err), nil
 	}
-	v := types.Preview{Plan: finding.DisplayPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
-	v.DiskContents = view.PlanContents(m, &plan)
-	v.Warnings = view.NoticeTexts(s.judge(m, fleet.Settings{}).warnings)
-	s.cfg.Cluster.View(func(st *fleet.State) { v.Warnings = append(v.Warnings, unusedSettings(st, m, p)...) })
+	v := types.Preview{Plan: view.DisplayPlan(m, &plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil
 }
@@ -304,6 +313,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 		if err := cmp.Or(requirePlanHash(b.PlanHash), s.judge(m, fleet.Settings{}).refusal); err != nil {
 			return nil, err
 		}
+		cmd.Disk = cmp.Or(b.Disk, m.Disk)
 		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)

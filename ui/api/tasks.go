@@ -134,37 +134,14 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	present := s.PresenterFor(auth.CallerOf(ctx))
 	out := &taskOut{ETag: etag(t), Body: present.FullTask(t, m)}
 	var img *fleet.Image
-	var lost []types.Notice
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		img, lost = st.Image(t.Spec.Image), settingsNotices(st, m, t.Spec, false)
-		lost = append(lost, droppedFromPresetNotices(st, m, t.Spec, nil)...)
-		addressing = view.Addressing(st, m, t.Spec, t.Plan)
+		img, addressing = st.Image(t.Spec.Image), view.Addressing(st, m, t.Spec, t.Plan)
 	})
 	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan, addressing)
 	out.Body.OthersAtRisk = len(firstboot.DiskKeys(t.Spec.UserData)) > 0
 	if t.Open() {
-		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
-		check := checkFirstBoot(t.Spec, img.System()).withPlan(t.Plan)
-		found, err := check.on(m, t.Spec.Hostname)
-		warnings := firstBootNotices(found)
-		if t.Undecided() {
-			failures := s.newFailureCheck().find(t.Plan, check)
-			warnings = failures.amend(warnings)
-			out.Body.WillFail = failures.reasons()
-		}
-		if err != nil {
-			warnings = append(warnings, view.Warnings("", err.Error())...)
-		}
-		s.cfg.Cluster.View(func(st *fleet.State) {
-			warnings = slices.Concat(warnings, view.RetryNotices(st, m, t), s.newRepeatCheck(ctx, st).notices(m, t))
-		})
-		warnings = slices.Concat(warnings, lost, s.firstApprovalNotices(t), restoreNotices(m, s.lastRestore()), s.judge(m, t.Spec.Settings).warnings)
-		out.Body.Warnings = view.NoticeTexts(warnings)
-		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(out.Body.Plan))
-		if t.Status != wire.StatusBooting && t.Approval == nil {
-			out.Body.Start = s.startOfTask(m, t)
-		}
+		s.reviewTask(ctx, &out.Body, t, m)
 	} else {
 		out.Body.Warnings = faultsAtStart(t)
 	}
@@ -172,8 +149,42 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
 		out.Body.Notices = nil
 		out.Body.WillFail = nil
+		s.withholdSettings(out.Body.ReviewRow, m, out.Body.Plan)
 	}
 	return out
+}
+
+// reviewTask adds the review to the view of an open task. m may be nil.
+func (s *Server) reviewTask(ctx context.Context, v *types.Task, t *fleet.Task, m *fleet.Machine) {
+	var refusal error
+	if t.Undecided() {
+		s.cfg.Cluster.View(func(st *fleet.State) { refusal = st.CheckFree(m, t.Spec.Settings, s.cfg.Now()) })
+	}
+	d := &batchDraft{rows: []*draftRow{{machine: m, task: t}}}
+	review := s.reviewOne(ctx, d, refusal)
+	if refusal != nil {
+		review.notices = append(review.notices, view.Blocker(m, refusal.Error(), nil))
+	}
+	v.ReviewRow, v.PlanDisks, v.WillFail = review.row, review.disks, review.willFail
+	v.Warnings = view.NoticeTexts(review.notices)
+	v.Notices = slices.Concat(review.notices, view.PlanNotices(v.Plan))
+	if review.row != nil && len(review.row.RepairFields) > 0 {
+		v.RepairFrom = s.repairFrom(ctx, d)
+	}
+	if t.Status != wire.StatusBooting && t.Approval == nil {
+		v.Start = s.startOfTask(m, t)
+	}
+}
+
+// withholdSettings takes out of a row, which may be nil, all that quotes or identifies the user data or network file.
+func (s *Server) withholdSettings(row *types.ReviewRow, m *fleet.Machine, plan *wire.Plan) {
+	if row == nil || row.Problem != "" {
+		return
+	}
+	row.SettingsHash, row.Network = "", ""
+	row.Warnings, row.WillFail, row.Lockout, row.RepairFields = nil, nil, nil, nil
+	row.Notices = view.StartNotices(m, row.Start)
+	addWarnings(row, slices.Concat(machineNotices(m, s.lastRestore()), view.PlanNotices(plan)))
 }
 
 // etag changes with whatever an approval binds.
@@ -282,36 +293,41 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 		return nil, err
 	}
 	p, planErr := s.planFor(cmd, m)
-	check := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).withPlan(p.Plan)
-	found, err := check.on(m, cmd.Spec.Hostname)
-	if err != nil {
+	_, filesErr := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).withPlan(p.Plan).on(m, cmd.Spec.Hostname)
+	if err := cmp.Or(filesErr, planErr); err != nil {
 		return nil, err
 	}
-	if planErr != nil {
-		return nil, planErr
-	}
-	failures := s.newFailureCheck().find(p.Plan, check)
-	p.WillFail = failures.reasons()
-	warnings := failures.amend(firstBootNotices(found))
+	row := &draftRow{machine: m, task: taskOfPreview(p, cmd.Spec)}
+	row.task.Restart = cmd.Restart
 	var img *fleet.Image
 	var addressing planner.Addressing
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		img, warnings = st.Image(cmd.Spec.Image), append(warnings, settingsNotices(st, m, cmd.Spec, in.Body.Preset != "")...)
-		warnings = append(warnings, droppedFromPresetNotices(st, m, cmd.Spec, in.Body.Without)...)
-		warnings = append(warnings, s.newRepeatCheck(ctx, st).failureNotices(cmd.Spec)...)
-		addressing = view.Addressing(st, m, cmd.Spec, p.Plan)
+		img, addressing = st.Image(cmd.Spec.Image), view.Addressing(st, m, cmd.Spec, p.Plan)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
-		warnings = append(warnings, view.Warnings(nearLimitTitle, near...)...)
+		row.warnings = view.Warnings(nearLimitTitle, near...)
 		p.Second = s.secondForTasks(ctx, st, &fleet.Task{Consent: fleet.Consent{Plan: p.Plan}})
 	})
-	warnings = append(warnings, s.judge(m, cmd.Spec.Settings).warnings...)
-	p.Warnings = view.NoticeTexts(warnings)
-	p.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(p.Plan))
-	p.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, p.Plan), OthersAtRisk: check.formatsDisks}
+	d := &batchDraft{rows: []*draftRow{row}, preset: in.Body.Preset, reinstall: in.Body.OwnSettings, without: in.Body.Without}
+	s.reviewOne(ctx, d, nil).addTo(&p)
 	p.Start = s.startOf(m, cmd.Restart)
 	p.Settings = view.InstallSettings(cmd.Spec, img, m, p.Plan, addressing)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
+	if p.Restart && p.ReviewRow != nil && p.ReviewRow.Problem == "" {
+		p.ReviewRow.Restart, p.ReviewRow.PlanHash = true, ""
+	}
 	return &struct{ Body types.Preview }{p}, nil
+}
+
+// taskOfPreview is the task that would wait for the approval of a preview's plan.
+func taskOfPreview(p types.Preview, spec fleet.Spec) *fleet.Task {
+	return &fleet.Task{Status: wire.StatusPendingApproval, Spec: spec, Problem: p.Problem, Refusal: p.Refusal,
+		Consent: fleet.Consent{Plan: p.Plan, PlanHash: p.PlanHash}}
+}
+
+func (r singleReview) addTo(p *types.Preview) {
+	p.ReviewRow, p.PlanDisks, p.WillFail = r.row, r.disks, r.willFail
+	p.Warnings = view.NoticeTexts(r.notices)
+	p.Notices = slices.Concat(r.notices, view.PlanNotices(p.Plan))
 }
 
 // planFor returns the plan for a request, or why there is none. An error means that no machine could

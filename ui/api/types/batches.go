@@ -58,6 +58,8 @@ type Review struct {
 
 	Former *FormerSettings `json:"former,omitempty" doc:"For a finished batch of installs, the settings from which a corrected install can start"`
 
+	RepairFrom *FormerSettings `json:"repair_from,omitempty" doc:"Settings of the waiting tasks that have repair_fields, from which their replacements can start. Omitted if the tasks differ"`
+
 	Absent     []AbsentMachine `json:"absent,omitempty" doc:"With arrivals, the selected discovered or erased machines that are not in the agent and would boot their own disks"`
 	FilterHint string          `json:"filter_hint,omitempty" doc:"With arrivals, names a key in the filter that is neither a field nor an existing label"`
 }
@@ -119,7 +121,7 @@ type ReviewRow struct {
 	Used         []UsedDisk     `json:"used,omitempty" doc:"Disks that the install erases and then uses for the OS mirror or as data disks, starting with the disk in the erase field"`
 	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Disks that are erased and left empty"`
 	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"How the disks that are left empty will be erased. Omitted if there are no such disks"`
-	Notes        []string       `json:"notes,omitempty" doc:"For an erase, notes on the method, its duration and what happens to the machine afterward"`
+	Notes        []string       `json:"notes,omitempty" doc:"For an erase, notes on the method, its duration and what happens to the machine afterward. Outside a batch, also the notes of an install"`
 	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks that contain first-boot configuration from an earlier install, which is relabeled so that the new OS ignores it. Other data on these disks is kept"`
 	Untouched    []DiskSummary  `json:"untouched,omitempty"`
 	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"Disks that LPMOS does not write to, but that the user data may erase at first boot. Returned instead of the untouched field"`
@@ -139,6 +141,10 @@ type ReviewRow struct {
 	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
 	AnyContents  *AnyContents   `json:"any_contents,omitempty" doc:"Present if the plan is based on an earlier inventory. The machine may then have to be approved again, unless the approval sets any_contents"`
+
+	Confirm      string   `json:"confirm,omitempty" doc:"Serials of the disks whose data would be lost, separated by commas"`
+	RepairFields []string `json:"repair_fields,omitempty" enum:"image,ssh_keys,user_data,network,settings" doc:"Install settings to change so that the install is no longer refused. The value settings means that the problem field says which"`
+
 	PlanDisks
 	ErrorInfo // of Problem
 

@@ -68,6 +68,8 @@ type Preview struct {
 	Second   Second        `json:"second"`
 	Restart  bool          `json:"restart,omitempty" doc:"Whether the machine must netboot before a plan can be approved"`
 	Start    *Start        `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running. The preview of a one-time boot assumes that you allow a reboot"`
+
+	ReviewRow *ReviewRow `json:"review_row,omitempty" doc:"The machine as a batch review would show it. Omitted for an unknown machine, and for a boot profile without a plan"`
 	PlanDisks
 }
 
@@ -144,4 +146,7 @@ type Task struct {
 	FirstBoot *fleet.FirstBootStatus `json:"first_boot,omitempty" doc:"Result of the user data. Omitted if the OS has not reported on it"`
 
 	Cancellation *Cancellation `json:"cancellation,omitempty" doc:"What cancelling would leave behind. Only returned when you get a single open task"`
+
+	ReviewRow  *ReviewRow      `json:"review_row,omitempty" doc:"The machine as a batch review would show it. Only returned for a single task that is waiting for approval"`
+	RepairFrom *FormerSettings `json:"repair_from,omitempty" doc:"The task's settings, from which its replacement can start. Only returned if the review row has repair_fields"`
 }

@@ -131,7 +131,7 @@ class GroupCard {
     this.fold.hidden = !changes.length;
     this.fold.setAttribute('aria-expanded', String(this.showsSerials));
     this.el.classList.toggle('has-data', losesData(first) || mayLoseData(first) || countAtRisk(rows) > 0);
-    keep(this.title, [rows.length, doubtful], () => [h('b', null, plural(rows.length, 'machine', 'machines')), ' ',
+    keep(this.title, [rows.length, doubtful, Boolean(first.used), first.image, Boolean(first.plan_hash)], () => [h('b', null, plural(rows.length, 'machine', 'machines')), ' ',
       first.used && h('span.soft', null, first.image), ' ',
       doubtful > 0 && h('span.badge.bad', null, `${doubtful} not recommended`), ' ',
       !first.plan_hash && h('span.soft', null, 'This only creates tasks. Approve each plan after the machine boots from the network.')]);

@@ -23,6 +23,7 @@ import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
 import { prepareAdvice, prepareNote } from '../review/prepare.js';
+import { repairButtons, repairFields, reviewButtons, showField } from '../review/repair.js';
 import { reviewSettings } from '../review/settings.js';
 import { askForImage, split } from '../review/split.js';
 import { allowsRestart, checkedAgain } from '../review/start.js';
@@ -31,6 +32,7 @@ import { noticesFrom, noticesOfRow, topicsOf } from '../review/topics.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
+/** @import { Field } from '../review/repair.js' */
 
 const typingPause = 300;
 
@@ -39,11 +41,12 @@ const standingApproval = 'Holders will be able to install and erase their machin
 
 /**
  * @param {App} app
- * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, updates?: boolean, stays?: boolean}} what
+ * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, updates?: boolean, stays?: boolean,
+ *   repair?: {from: API.FormerSettings, field: Field}}} what
  *   after is a finished batch whose settings the form starts from. updates starts a drifted machine from its preset.
- *   stays says that the current page shows the progress
+ *   stays says that the current page shows the progress. repair has the settings of the waiting tasks to replace
  */
-export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false }) {
+export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false, repair }) {
   if (ids && !erase && !app.store.images.size) return askForImage();
   /** @type {ReviewDialog} */
   let dialog;
@@ -52,13 +55,17 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
   const subject = () => {
     if (batch) return subjects.waitingBatch(app.store, batch);
     if (task) return subjects.waitingTask(task);
-    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates });
+    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates, from: repair?.from });
   };
-  return openWith([subject()], ([loaded]) => { dialog = new ReviewDialog(app, loaded, stays); });
+  return openWith([subject()], ([loaded]) => {
+    dialog = new ReviewDialog(app, loaded, stays);
+    if (repair) showField(dialog.dialog, repair.field);
+  });
 }
 
 class ReviewDialog {
   prepare = h('div');
+  repair = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
@@ -103,7 +110,7 @@ class ReviewDialog {
     const standing = subject.kind === 'pool' && h('p.note.info', null, h('b', null, 'This is a standing approval. '), standingApproval);
     this.dialog = show({
       title: subject.title, cancel: 'Close',
-      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.prepare, this.groups.summary, this.notices.warnings,
+      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.repair, this.prepare, this.groups.summary, this.notices.warnings,
         this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
       [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
@@ -168,16 +175,34 @@ class ReviewDialog {
     const { review, second, secondPerson } = this;
     keep(this.secondNote, [second, secondPerson.askedToLift], () => secondPerson.note(second));
     this.paintNotices();
+    this.paintRepair();
     const notes = commonNotes(review?.machines ?? []);
-    keep(this.shown, [notes, review?.image, review?.facts, review?.machines.map((row) => row.settings_hash)], () => review && [
+    const whose = review?.machines.map(({ machine_id, name, settings_hash }) => [machine_id, name, settings_hash]);
+    keep(this.shown, [notes, review?.erase, review?.facts, review?.settings, whose], () => review && [
       !this.subject.form && facts([['Method', review.erase], ...review.facts ?? []]),
       reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(this.subject.settings ? inFormWords(note) : note)}.`))]);
     const layouts = review?.storage_layouts ?? [];
-    keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
+    keep(this.layouts, [layouts, whose], () => reviewLayouts(layouts, review?.machines ?? []));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Deselected because the plan changed: '), someOf(changed)));
     this.groups.paint(Boolean(review?.roll));
     this.paintFooter();
+  }
+
+  /** A waiting task's settings are fixed, so its repair is the review of a new task that replaces it. */
+  paintRepair() {
+    const rows = this.review?.machines.filter((row) => row.repair_fields) ?? [], from = this.review?.repair_from;
+    const fields = repairFields(rows), ids = rows.map((row) => row.machine_id);
+    const reopen = (/** @type {Parameters<typeof open>[1]} */ what) => {
+      this.dialog.close();
+      open(this.app, { ...what, stays: this.stays });
+    };
+    keep(this.repair, [fields, from, rows.map((row) => [row.machine_id, row.name, row.task_id])], () => {
+      if (this.subject.form) return repairButtons(fields.filter((field) => field !== 'settings'), (field) => showField(this.dialog, field));
+      if (!from) return rows.length > 1 && reviewButtons(rows, (task) => reopen({ task }));
+      const hint = `A new install replaces the waiting ${rows.length > 1 ? 'tasks' : 'task'}.`;
+      return repairButtons(fields, (field) => reopen({ machines: ids, repair: { from, field } }), hint);
+    });
   }
 
   paintNotices() {

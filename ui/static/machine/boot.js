@@ -6,7 +6,6 @@ import { api, Refused } from '../client/api.js';
 import { changedNote, SecondPerson, takenText } from '../review/approval.js';
 import { Confirmation } from '../review/confirmation.js';
 import { erasedDisks } from '../review/contents.js';
-import { rowOf } from '../review/offer.js';
 import { drawMachine } from '../review/picture.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { field } from '../lib/fields.js';
@@ -27,6 +26,14 @@ export function open(app, _action, row, chosen) {
   });
 }
 
+/** A profile has few notices, so none is folded. @param {import('../types.js').Notice[]} notices */
+function drawNotices(notices) {
+  const isGrave = (/** @type {import('../types.js').Notice} */ n) => n.level === 'blocker' || n.level === 'danger';
+  const others = notices.filter((n) => !isGrave(n));
+  return [notices.filter(isGrave).map((n) => h('p.note.bad', null, n.text)),
+    others.length > 0 && h('div.note', null, others.map((n) => h('p', null, n.text)))];
+}
+
 class BootDialog {
   constructor(app, machine, profiles, chosen) {
     this.app = app;
@@ -38,7 +45,7 @@ class BootDialog {
     this.place = h('div', { aria: { live: 'polite' } });
     this.choice = h('select', { id: 'f-profile', oninput: () => this.startOver() },
       profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ p) => h('option', { value: p.name, selected: p.name === chosen }, [p.name, p.text].filter(Boolean).join(': '))));
-    this.disk = h('select', { id: 'f-disk', oninput: () => this.startOver() }, h('option', { value: '' }, 'Chosen automatically'), this.diskOptions());
+    this.disk = h('select', { id: 'f-disk', oninput: () => this.startOver() }, h('option', { value: '' }, machine.disk ? `From the machine’s record: ${machine.disk}` : 'Chosen automatically'), this.diskOptions());
     this.furtherDisks = h('div.pair', { hidden: true, oninput: () => this.look() });
     this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
     this.restart = h('input', { type: 'checkbox', checked: true, onchange: () => this.paint() });
@@ -131,7 +138,7 @@ class BootDialog {
   }
 
   paint() {
-    const o = this.offer, { start } = this, row = o?.plan && rowOf(o, this.machine);
+    const o = this.offer, { start } = this, row = o?.review_row;
     this.when.textContent = this.whenText;
     this.everyTimeField.hidden = !this.mayRepeat;
     this.restartField.hidden = this.repeats || o?.start?.how !== 'restart';
@@ -139,13 +146,12 @@ class BootDialog {
     this.offerFurtherDisks(o?.plan ? erasedDisks(o.plan).slice(1, o.chosen_disks) : []);
     keep(this.place, [o, this.changed, start, this.second.askedToLift], () => [
       changedNote(this.changed),
-      row && [h('div.review-rows', null, h('div.plan.plan-picture', null, drawMachine(row))), this.second.note(o.second)],
+      row && !row.problem && [h('div.review-rows', null, h('div.plan.plan-picture', null, drawMachine(row))), this.second.note(o.second)],
       o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
       o && !o.profile.erases && h('p.note.info', null, 'This profile does not erase disks, but anyone with console access has full control of the machine.'),
       o?.problem && h('p.note', null, o.problem),
       start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If the machine is running an OS, reboot it manually.'),
-      o?.warnings?.length && h('div.note', null, o.warnings.map((/** @type {string} */ w) => h('p', null, w))),
-      o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
+      drawNotices(row?.notices ?? []),
     ]);
     if (!row || !this.proof.askForSerials(row, 'allow the profile to erase data')) this.proof.say('');
     const erased = o?.plan ? erasedDisks(o.plan) : [];
@@ -159,7 +165,7 @@ class BootDialog {
   buttons() {
     const o = this.offer, { emergency } = this.app;
     const taken = emergency ? '' : takenText(this.app.store, this.machine.id);
-    const ready = o && (o.plan || !o.profile.erases);
+    const ready = o && (o.plan || !o.profile.erases) && !o.review_row?.problem;
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
     this.go.title = (emergency ? '' : this.app.whyNotUse(this.machine)) || taken || this.second.refusal(o?.second);
     this.go.disabled = Boolean(this.go.title) || this.busy || !ready || !this.proof.isGiven;

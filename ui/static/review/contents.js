@@ -25,5 +25,5 @@ export function reportedContents(machine, disk) {
   return { role: summary?.role, text: summary?.contents_text ?? '' };
 }
 
-/** Every disk that a plan erases. @param {API.Plan} plan @returns {API.PlanDisk[]} */
+/** Every disk that a plan erases. @param {NonNullable<API.Task['plan']>} plan @returns {API.PlanDisk[]} */
 export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];

@@ -27,7 +27,7 @@ export class Notices {
   /** @param {Topic[]} topics @param {boolean} several whether the review has several machines @param {number} now */
   paint(topics, several, now) {
     /** @param {HTMLElement} el @param {Topic[]} some */
-    const fill = (el, some) => keep(el, some, () => some.map((topic) => this.#draw(topic, several, now)));
+    const fill = (el, some) => keep(el, [some, several], () => some.map((topic) => this.#draw(topic, several, now)));
     fill(this.problems, topics.filter(isProblem));
     fill(this.warnings, topics.filter((topic) => !isProblem(topic) && topic.level !== 'routine'));
     fill(this.routine, topics.filter((topic) => topic.level === 'routine'));

@@ -10,7 +10,7 @@ import { contentsOf, isSameDisk, mayHoldData } from './contents.js';
 
 /**
  * @typedef {import('../lib/text.js').Disk} Disk
- * @typedef {API.ReviewRow & {confirm?: string, inPool?: boolean}} Row confirm has the serial numbers that the node asks for
+ * @typedef {API.ReviewRow & {inPool?: boolean}} Row
  * @typedef {{data: number, unseen: number, os: number, blank: number}} Losses how many disks to erase hold each; unseen ones may hold data
  * @typedef {object} Change what happens to one or more identical disks
  * @property {string[]} ids

@@ -7,8 +7,8 @@ import { BatchSettings } from '../batch/settings.js';
 import { api, call, Refused } from '../client/api.js';
 import { EraseForm } from '../erase/form.js';
 import { hasOwnSettings } from '../install/own_settings.js';
+import { bytes } from '../lib/text.js';
 import { inFormWords } from './form_words.js';
-import { reviewOf } from './offer.js';
 
 /** @import * as API from '../types.js' */
 
@@ -46,9 +46,9 @@ const decisionOf = ({ plans, confirm, over_cap, allow_lockout }, serials) => ({
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {boolean} erases @param {Listeners} on
- * @param {{after?: string, updates?: boolean}} start as in the review's open @returns {Promise<Subject>}
+ * @param {{after?: string, updates?: boolean, from?: API.FormerSettings}} start as in the review's open @returns {Promise<Subject>}
  */
-export async function selection(store, ids, erases, on, { after, updates }) {
+export async function selection(store, ids, erases, on, { after, updates, from }) {
   /** @type {API.Machine|undefined} */
   const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
   const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
@@ -58,7 +58,7 @@ export async function selection(store, ids, erases, on, { after, updates }) {
   const corrected = after ? { id: after, keeps_settings: true } : own?.corrects;
   /** @type {API.Review|undefined} */
   const earlier = corrected && (corrected.keeps_settings || !machine) ? await api.reviewBatch(corrected.id) : undefined;
-  const former = (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
+  const former = from || (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
   const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former });
   const roll = (machine && !earlier?.roll) || erases ? undefined : rollFields(on.changed, earlier?.roll);
   const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
@@ -128,7 +128,7 @@ export async function waitingTask(id) {
     kind: task.erase ? 'erase' : 'install', isOneMachine: true,
     async load() {
       task = await api.task(id);
-      if (task.actions.includes('approve')) return reviewOf(task, await api.machine(task.machine_id));
+      if (task.review_row) return reviewOfTask(task, task.review_row, await api.machine(task.machine_id));
       const warnings = [`this task is not waiting for approval: ${task.phase_text}.`];
       return { image: task.image, machines: [], second: { after: -1, recent: 0 }, warnings };
     },
@@ -137,6 +137,20 @@ export async function waitingTask(id) {
       return taskResult(await api.decide(id, { approved: true, ...decisionOf(approval, serials), power, shutdowns }));
     },
     reject: () => api.decide(id, { approved: false, plan_hash: task.plan_hash }),
+  };
+}
+
+/** @param {API.Task} task @param {API.ReviewRow} row @param {API.Machine} machine @returns {Review} */
+function reviewOfTask(task, row, machine) {
+  const { settings, copies, storage_layout: layout } = task, image = task.plan?.image;
+  const wait = copies?.wait || (copies?.problem && `The install will wait, because ${copies.problem}`);
+  return {
+    machines: [row], image: row.image ?? '', erase: task.erase, second: task.second ?? { after: -1, recent: 0 },
+    settings: settings && [settings], repair_from: task.repair_from, image_waits: wait ? [wait] : [],
+    storage_layouts: layout && [{ ...layout, machine_ids: [machine.id] }],
+    facts: [
+      ['Image', image?.name && `${image.name}, ${bytes(image.size_bytes)}, ${image.digest.slice(0, 12)}`],
+      ['Pairing code', machine.pairing_code && `${machine.pairing_code} (should match the machine’s console)`]],
   };
 }
 
