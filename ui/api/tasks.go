@@ -158,7 +158,10 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 func (s *Server) reviewTask(ctx context.Context, v *types.Task, t *fleet.Task, m *fleet.Machine) {
 	var refusal error
 	if t.Undecided() {
-		s.cfg.Cluster.View(func(st *fleet.State) { refusal = st.CheckFree(m, t.Spec.Settings, s.cfg.Now()) })
+		now := s.cfg.Now()
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			refusal = cmp.Or(st.CheckFree(m, t.Spec.Settings, now), st.CheckArming(t, t.Restart, now))
+		})
 	}
 	d := &batchDraft{rows: []*draftRow{{machine: m, task: t}}}
 	review := s.reviewOne(ctx, d, refusal)
