@@ -59,7 +59,7 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
   };
   return openWith([subject()], ([loaded]) => {
     dialog = new ReviewDialog(app, loaded, stays);
-    if (repair) showField(dialog.dialog, repair.field);
+    if (repair) dialog.goTo(repair.field);
   });
 }
 
@@ -198,11 +198,17 @@ class ReviewDialog {
       open(this.app, { ...what, stays: this.stays });
     };
     keep(this.repair, [fields, from, rows.map((row) => [row.machine_id, row.name, row.task_id])], () => {
-      if (this.subject.form) return repairButtons(fields.filter((field) => field !== 'settings'), (field) => showField(this.dialog, field));
+      if (this.subject.form) return repairButtons(fields.filter((field) => field !== 'settings'), (field) => this.goTo(field));
       if (!from) return rows.length > 1 && reviewButtons(rows, (task) => reopen({ task }));
       const hint = `A new install replaces the waiting ${rows.length > 1 ? 'tasks' : 'task'}.`;
       return repairButtons(fields, (field) => reopen({ machines: ids, repair: { from, field } }), hint);
     });
+  }
+
+  /** @param {Field} field */
+  goTo(field) {
+    if (field === 'user_data') this.subject.settings?.showUserData(); // its editor may still be loading
+    else showField(this.dialog, field);
   }
 
   paintNotices() {
