@@ -15,9 +15,6 @@ func (s *State) CheckFeatures(b Body) error {
 	if approval, ok := b.(ApprovePool); ok && s.takesBlankForNew(approval) {
 		return s.CheckLevel(LevelHistory, "add a machine that was never erased to a pool")
 	}
-	if settingsIn(b).SkipClear {
-		return s.CheckLevel(LevelDefaults, "use --skip-clear")
-	}
 	return nil
 }
 

@@ -44,7 +44,8 @@ const (
 	// LevelDefaults has encrypted installs that clear their disks first, and static addresses with their network's DHCP options.
 	// It also has the short wait of machines that came unasked, and approvals in advance without a reboot.
 	LevelDefaults = 10
-	// LevelHistory has the rules that follow release 0.9.0.
+	// LevelHistory has one history of used disks, probes before a rollout's rounds, and boots in the order of the log.
+	// It also has approvals for the next boot, the network backends of images, and preconditions for replacing and cancelling.
 	LevelHistory = 11
 
 	// Level is the highest level that this build supports.
