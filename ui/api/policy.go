@@ -88,7 +88,10 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.proposeChecked(ctx, fleet.PutPolicy{}, func() (fleet.Body, error) {
+	_, err = s.proposeChecked(ctx, fleet.PutPolicy{}, func() (_ fleet.Body, stale error) {
+		// The command leaves out the values that this node already has. If the caller read a newer policy on another
+		// node, that would drop a change back to the older value.
+		s.cfg.Cluster.View(func(st *fleet.State) { stale = st.CheckVersion(fleet.PutPolicy{}, fleet.OriginOf(ctx).IfVersion) })
 		return fleet.PutPolicy{
 			IfChangedAt: seen, By: who(ctx), ApprovalLife: life, ApprovalCap: in.Body.ApprovalCap,
 			ApprovalWindow:   time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute,
@@ -97,7 +100,7 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 			RefuseConcerns:   s.changedConcerns(in.Body.Concerns),
 			KeepTasks:        s.changedKeepTasks(in.Body.KeepTasks),
 			Power:            s.changedPower(in.Body),
-		}, nil
+		}, stale
 	})
 	if err != nil {
 		return nil, err

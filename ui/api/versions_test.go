@@ -113,3 +113,35 @@ func TestANodeThatIsBehindReplacesNothingUnasked(t *testing.T) {
 		batchRack{T: t, server: s}.as("ann", people.Admin).ask(c.route, c.body, c.status)
 	}
 }
+
+// behind is a node that has not applied anything since it had this state.
+type behind struct {
+	api.Cluster
+	state *fleet.State
+}
+
+func (c *behind) View(f func(*fleet.State)) { f(c.state) }
+
+func TestANodeThatIsBehindDropsNoPartOfAPolicyChange(t *testing.T) {
+	t.Parallel()
+	cfg := apitest.NewNodeAt(fleet.Level).Config()
+	adminOn := func(cluster api.Cluster) batchRack {
+		own := cfg
+		own.Cluster = cluster
+		s, err := api.New(own)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return batchRack{T: t, server: s}.as("ann", people.Admin)
+	}
+	policy := func(concerns string) string {
+		return `{"approval_cap": 3, "approval_window_minutes": 5, "second_approver": "cap", "concerns": "` + concerns + `"}`
+	}
+	current, lagging := adminOn(cfg.Cluster), &behind{Cluster: cfg.Cluster}
+	current.askIf("", "PUT /policy", policy("refuse"), 200)
+	cfg.Cluster.View(func(st *fleet.State) { lagging.state = st.Clone() })
+	read := "If-Match: " + current.askIf("", "PUT /policy", policy("warn"), 200)
+
+	adminOn(lagging).askIf(read, "PUT /policy", policy("refuse"), 412)
+	current.askIf(read, "PUT /policy", policy("refuse"), 200)
+}
