@@ -35,12 +35,16 @@ func cancelCommand(ctx context.Context, id string, t *fleet.Task, r types.Cancel
 }
 
 func (s *Server) cancelTask(ctx context.Context, in *cancelIn) (*taskOut, error) {
-	t, _ := s.findTask(in.ID, false)
-	cmd, err := cancelCommand(ctx, in.ID, t, in.request())
+	return s.result(ctx, in.ID, s.cancelOne(ctx, in.ID, in.request()))
+}
+
+func (s *Server) cancelOne(ctx context.Context, taskID string, r types.CancelRequest) error {
+	t, _ := s.findTask(taskID, false)
+	cmd, err := cancelCommand(ctx, taskID, t, r)
 	if err == nil {
 		_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	}
-	return s.result(ctx, in.ID, err)
+	return err
 }
 
 // cancelStep cancels the open task of one machine of a selection, or else its one-time boot.
@@ -73,9 +77,10 @@ func (s *Server) cancelBatch(ctx context.Context, in *cancelIn) (*batchOut, erro
 	if !slices.ContainsFunc(open, cmd.Spares) {
 		return s.proposeBatch(ctx, in.ID, cmd)
 	}
-	for _, t := range slices.DeleteFunc(open, cmd.Spares) {
-		_, err := s.cfg.Cluster.Propose(ctx, fleet.CancelTask{TaskID: t.ID, By: who(ctx)})
-		if err != nil && fleet.ErrorCode(err) != fleet.Conflict { // a conflict says that it has just ended
+	for _, t := range open {
+		err := s.cancelOne(ctx, t.ID, in.request()) // which looks again, because a large batch takes a while
+		hasEnded, isWriting := fleet.ErrorCode(err) == fleet.Conflict, fleet.ErrorCode(err) == fleet.Precondition
+		if err != nil && !hasEnded && !isWriting {
 			return nil, err
 		}
 	}
