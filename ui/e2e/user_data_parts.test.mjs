@@ -137,6 +137,29 @@ test('parts that are saved to the preset become its own', async (t) => {
   assert.equal((await node.taskOf('m-1')).user_data, preset.user_data);
 });
 
+const colleaguesKey = key.replace(/ \S+$/, ' olga@example.org');
+for (const { name, button, theirs, mine, typed } of [
+  { name: 'user_data', button: 'Save to preset web', theirs: script, mine: role, typed: role },
+  { name: 'ssh_keys', button: 'Save keys to preset web', theirs: [colleaguesKey], mine: [`${key} mine`], typed: `${key} mine` },
+]) {
+  test(`a review overwrites another user’s ${name} in the preset only when it is saved again`, async (t) => {
+    const node = await startWithPreset([{ text: site }]), page = await visit(t, node, 'm/m-1');
+    await act(page, 'install');
+    await page.fill(`#f-${name}`, typed);
+    await page.waitForSelector(reviewed);
+    await node.savePreset({ user_data: site, names: 'web-{1..9}', [name]: theirs });
+    await page.waitForSelector('#f-names[placeholder="web-{1..9}"]');
+    await page.waitForSelector('dialog [data-machine=m-1]:has-text("web-1")');
+    await page.click(`text=${button}`);
+    await page.waitForSelector('dialog .note.bad:has-text("Another user changed the")');
+    assert.deepEqual((await node.api('presets/web'))[name], theirs);
+    await page.click(`text=${button}`);
+    await page.waitForSelector(`text=${button}`, { state: 'hidden' });
+    const saved = await node.api('presets/web');
+    assert.deepEqual([saved[name], saved.names], [mine, 'web-{1..9}']);
+  });
+}
+
 for (const added of [[], [role]]) {
   test(`a drifted machine is reinstalled with its changed preset, and ${added.length} added parts`, async (t) => {
     const node = await startWithPreset([{ text: site }]), changed = site.replace('CET', 'UTC');

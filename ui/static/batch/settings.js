@@ -1,7 +1,7 @@
 // @ts-check
 // The settings of a new batch: a preset or the machines' own, and whatever the reader changes for this batch only.
 
-import { api } from '../client/api.js';
+import { api, Refused } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { askToDiscard } from '../lib/unsaved.js';
@@ -20,11 +20,18 @@ function typedBefore({ preset, own_settings: isOwn, overrides = [], settings }) 
   return Object.fromEntries(names.map((name) => [name, all[name]]));
 }
 
+/** The settings that the review can save to a preset. */
+const savable = /** @type {const} */ ({ ssh_keys: 'SSH keys', user_data: 'user data' });
+
 export class BatchSettings {
   /** What the form has started from. @type {import('../install/settings_form.js').Settings} */
   #base = {};
   /** The preset that the form was last filled from. */
   #chosen = '';
+  /** The settings that another user has changed in the preset, and the form does not show. @type {Set<string>} */
+  #unseen = new Set();
+  /** The version of the preset that this form has saved. @type {string|undefined} */
+  #savedVersion;
 
   /**
    * @param {API.Store} store @param {string[]} ids the machines
@@ -69,7 +76,7 @@ export class BatchSettings {
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, skipClear, this.form.otherFields()));
     this.#list(former?.preset ?? this.#usualChoice);
-    // Tasks that already wait can join a batch only with their own image.
+    // A waiting task that cannot be replaced joins the batch, but only with its own image.
     const tasks = ids.map((id) => store.find(id)?.task);
     const image = tasks.every((task) => task?.actions.includes('approve')) && tasks[0]?.image;
     // A finished install has named the machine, which may have been renamed since.
@@ -89,6 +96,7 @@ export class BatchSettings {
     if (this.hasUnsavedText && !await askToDiscard()) return;
     this.choice.value = name;
     this.choice.focus();
+    this.#unseen.clear();
     this.#fill();
     this.on.changed();
   }
@@ -128,9 +136,22 @@ export class BatchSettings {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
     const { settings: own, without = [] } = this.request();
     const settings = { ...Object.fromEntries(without.map((key) => [key, undefined])), ...own };
+    const before = this.#sourcePreset;
     this.presets = presets;
     this.#list(this.preset?.name ?? this.#usualChoice);
     this.form.userData.keepEditsDuring(() => this.#fill(settings.network ? { ...settings, network_config: '' } : settings));
+    this.#noteUnseenChanges(before);
+  }
+
+  /** The next save names the preset's new version, so the node cannot protect these changes. @param {API.Preset} [before] */
+  #noteUnseenChanges(before) {
+    const now = this.#sourcePreset, shown = this.form.read();
+    if (!now || now.version === this.#savedVersion) return;
+    for (const name of /** @type {(keyof typeof savable)[]} */ (Object.keys(savable))) {
+      const stored = JSON.stringify(now[name]);
+      if (stored === JSON.stringify(shown[name])) this.#unseen.delete(name);
+      else if (stored !== JSON.stringify(before?.[name])) this.#unseen.add(name);
+    }
   }
 
   /** Has the node combine the parts of the user data, so that the request has what the form shows. */
@@ -181,9 +202,25 @@ export class BatchSettings {
       s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 
+  /**
+   * Refuses once to overwrite a change that the reader has not seen.
+   * @param {Partial<API.Preset>|undefined} preset @param {keyof typeof savable} name @param {unknown} value
+   * @returns {Promise<API.Preset>}
+   */
+  async #saveToPreset(preset, name, value) {
+    if (this.#unseen.delete(name)) {
+      const detail = `Another user changed the ${savable[name]} of preset ${preset?.name} after you opened this review. `
+        + 'Nothing was saved. Save again to overwrite their change.';
+      throw new Refused(412, { detail });
+    }
+    const saved = await api.putPreset({ ...preset, [name]: value });
+    this.#savedVersion = saved.version;
+    return saved;
+  }
+
   async #saveUserData() {
     const editor = this.form.userData, userData = await editor.combineForPreset();
-    editor.preset = await api.putPreset({ ...this.#sourcePreset, user_data: userData });
+    editor.preset = await this.#saveToPreset(this.#sourcePreset, 'user_data', userData);
     if (userData === await editor.combineForPreset()) editor.write(editor.preset?.user_data ?? ''); // unless it was edited meanwhile
     this.form.userData.focus(); // the button is about to go
   }
@@ -191,7 +228,7 @@ export class BatchSettings {
   async #saveKeys() {
     let name = 'default';
     for (let n = 2; this.presets.some((p) => p.name === name); n++) name = `default-${n}`;
-    await api.putPreset({ ...this.preset ?? { name, default: true }, ssh_keys: this.form.read().ssh_keys });
+    await this.#saveToPreset(this.preset ?? { name, default: true }, 'ssh_keys', this.form.read().ssh_keys);
     this.form.keys.focus(); // the button is about to go
   }
 }
