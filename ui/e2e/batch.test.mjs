@@ -139,7 +139,8 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '#f-preset', 'default');
     await page.waitForSelector('.review-rows[aria-busy=false]');
     assert.doesNotMatch(await page.textContent('#warnings'), /log in/);
-    assert.deepEqual((await node.api('presets')).presets, [{ name: 'default', default: true, ssh_keys: [key] }]);
+    const { presets } = await node.api('presets');
+    assert.deepEqual(presets, [{ name: 'default', default: true, ssh_keys: [key], version: presets[0].version }]);
 
     await page.fill('#count', '5');
     await node.run('report', { machine: 4, contents });
@@ -195,6 +196,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await approve(page, '2');
     const olga = await visit(t, node, `#/b/${(await node.api('batches')).batches[0].id}`, { 'X-Test-User': 'olga' });
     await olga.click('#page >> text=Review…');
+    await olga.click('#shown summary:has-text("User data")');
     await sees(olga, '#shown', /team@example.org SHA256:.*runcmd/s);
     await inspect(olga, 'second-review');
     await olga.click('[data-do=reject]');

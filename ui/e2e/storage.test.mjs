@@ -104,7 +104,8 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await inspect(page, 'dialog', 'preset');
   await page.click('text=Save preset');
   await page.waitForSelector('dialog', { state: 'detached' });
-  assert.deepEqual(await node.api('presets/files'), { ...before, names: 'files-{01..20}' });
+  const saved = await node.api('presets/files');
+  assert.deepEqual(saved, { ...before, names: 'files-{01..20}', version: saved.version });
 
   await page.goto(`${node.url}#/`);
   await page.waitForSelector('tr[data-key="m/m-11"]');
