@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -186,6 +187,11 @@ func UnknownRequest(err error) bool {
 	var p *client.Error
 	if !errors.As(err, &p) {
 		return false
+	}
+	// The detail has only the first of several errors, which may be about a new value of an old field.
+	isUnknownField := func(e types.FieldError) bool { return e.Message == "unexpected property" }
+	if slices.ContainsFunc(p.Errors, isUnknownField) {
+		return true
 	}
 	return p.Status == http.StatusMethodNotAllowed || strings.HasPrefix(p.Detail, "there is nothing at ") ||
 		strings.Contains(p.Detail, "unknown query parameter") || strings.Contains(p.Detail, "unexpected property")
