@@ -80,6 +80,22 @@ for (const subject of ['batch', 'selection']) {
   });
 }
 
+test('letting a write finish does not hide the other refusals of a selection', async (t) => {
+  const { node } = await startRack();
+  const page = await visit(t, node, '?q=lab');
+  await actOnAll(page, 'cancel');
+  await sees(page, 'nothing was written');
+  await node.step('progress', ['m-2'], { percent: 10 });
+  await page.route('**/machines/actions', async (route) => {
+    const response = await route.fetch(), json = await response.json();
+    Object.assign(json.machines[2], { result: 'refused', problem: 'the task is already completed', cancellation: undefined });
+    await route.fulfill({ response, json });
+  });
+  await page.click(confirm);
+  await page.click('dialog button:text-is("Let it finish")');
+  await sees(page, 'the task is already completed');
+});
+
 test('a rollout whose write is left to finish ends with it', async (t) => {
   const node = await startServers();
   const batch = await approve(node, { own_settings: true, restart: true, roll: { at_a_time: 1 } });
@@ -144,4 +160,18 @@ test('forgetting a selection spares a machine that goes out of service while the
   await page.click('[data-confirm=forget]');
   await sees(page, 'out of service: bad DIMM');
   assert.deepEqual((await node.api('machines')).machines.map((m) => m.id), ['m-2']);
+});
+
+test('adding a selection to a pool names a machine that goes out of service while the dialog is open', async (t) => {
+  const node = await startNode({ machines: ids.length, phase: 'discovered' });
+  const page = await visit(t, node, '?q=lab');
+  await actOnAll(page, 'add_to_pool');
+  await page.fill('#f-name', 'ci');
+  await node.api('machines/m-2', { out_of_service: 'bad DIMM' }, 'PUT');
+  await page.click('dialog [type=submit]');
+  await sees(page, 'Skipped 1 of 3');
+  assert.match(await page.innerText('dialog[open] .refusals'), /lab-2[^]*out of service/);
+  await page.click('dialog[open] button:text-is("Close")');
+  await page.waitForSelector('dialog.review');
+  assert.deepEqual((await node.api('pools/ci')).machines.map((m) => m.id), ['m-1', 'm-3']);
 });

@@ -97,12 +97,15 @@ const questions = {
   },
 };
 
-/** Names the machines that a request left out, if any. @param {Pick<API.Outcome, 'name'|'problem'>[]} outcomes */
-export function showRefusals(outcomes) {
+/**
+ * Names the machines that a request left out, if any.
+ * @param {Pick<API.Outcome, 'name'|'problem'>[]} outcomes @param {() => void} [closed]
+ */
+export function showRefusals(outcomes, closed) {
   const refused = outcomes.filter((o) => o.problem);
   if (!refused.length) return;
   show({
-    title: `Skipped ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
+    title: `Skipped ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close', closed,
     body: [refused.length < outcomes.length && h('p', null, 'The action was applied to the other machines.'),
       h('dl.facts.refusals', { tabIndex: 0 }, refused.map((o) => [h('dt', null, o.name), h('dd', null, o.problem)]))],
   }).querySelector('button')?.focus();

@@ -19,6 +19,7 @@ import { plural } from '../lib/text.js';
  * @property {() => Promise<API.Cancellation[]>} look
  * @property {(writing: string[]) => Promise<API.Cancellation[]>} cancel returns the tasks that are still open
  * @property {() => void} [done]
+ * @property {() => void} [declined] replaces done if the user lets the writes finish
  */
 
 /** @param {{cancellation?: API.Cancellation}[]} items */
@@ -53,6 +54,8 @@ function askAbout(subject, open, isRepeated) {
     },
   });
   if (!isRepeated) return;
+  const dialog = document.querySelector('dialog[open]');
+  dialog?.addEventListener('cancel', () => dialog.addEventListener('close', () => subject.declined?.()));
   // A second Enter or a double click that was meant for the first dialog must not interrupt a write.
   const footer = /** @type {HTMLElement|null} */ (document.querySelector('dialog[open] footer'));
   footer?.querySelector('button')?.focus();
@@ -114,5 +117,9 @@ export function cancelSelected(rows, ids) {
       return cancellationsOf(refused);
     },
     done: () => showRefusals([...outcomes.values()]),
+    declined() {
+      const all = [...outcomes.values()];
+      if (all.some((o) => o.problem && !o.cancellation?.writing)) showRefusals(all);
+    },
   });
 }

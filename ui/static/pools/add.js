@@ -1,6 +1,6 @@
 // Adds the selected machines to a pool, and opens the review of their disks.
 
-import { machines, someOf } from '../batch/actions.js';
+import { machines, showRefusals, someOf } from '../batch/actions.js';
 import { open as review } from '../batch/review.js';
 import { call, callIf } from '../client/api.js';
 import { retryEdit } from '../client/versions.js';
@@ -55,9 +55,22 @@ export async function addToPool(app, ids, isNamed = false) {
         const pool = { ...fields.read(), machines: [] };
         return replacing('pool', undefined, storedIn('pools'))(pool.name, () => putWith(pool, added, isNamed));
       },
-      done: (/** @type {API.MachinePool} */ pool) => review(app, { pool: pool.name }),
+      done: (/** @type {API.MachinePool} */ pool) => reviewAdded(app, pool, added),
     });
   });
+}
+
+/**
+ * Opens the review, after naming the machines that the node has left out.
+ * @param {App} app @param {API.MachinePool} pool @param {API.Machine[]} added
+ */
+function reviewAdded(app, pool, added) {
+  const members = new Set(pool.machines.map((m) => m.id));
+  const problem = 'the machine was protected or taken out of service while the dialog was open';
+  const outcomes = added.map(({ id, name }) => ({ name, problem: members.has(id) ? '' : problem }));
+  const openReview = () => outcomes.some((o) => !o.problem) && review(app, { pool: pool.name });
+  if (outcomes.some((o) => o.problem)) showRefusals(outcomes, openReview);
+  else openReview();
 }
 
 /** @param {string} name */
