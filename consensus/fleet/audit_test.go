@@ -40,7 +40,7 @@ func TestACommandSaysWhoAskedForIt(t *testing.T) {
 		{Name: "token ci", From: "192.0.2.7", ActorID: "u-1", ActorRole: people.Operator, ByToken: true}, {ActorRole: people.Admin}, {ByToken: true}} {
 		r := newRig(t)
 		c := r.from(o, PutNode{Node{ID: "n1"}})
-		if got := (Origin{c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken, c.TokenName, c.SiteRun, Revision{}, ""}); got != o {
+		if got := (Origin{c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken, c.TokenName, c.SiteRun, Revision{}, "", Spare{}}); got != o {
 			t.Errorf("%+v is read as %+v", o, got)
 		}
 	}

@@ -39,6 +39,9 @@ type Command struct {
 	// IfVersion is the version that the object which the command replaces must have; see State.CheckVersion.
 	IfVersion string `json:"if_version,omitempty"`
 
+	// Spare is set for the commands of a bulk action.
+	Spare Spare `json:"spare,omitzero"`
+
 	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
 	Plans *Plans `json:"plans,omitempty"`
 

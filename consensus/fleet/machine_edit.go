@@ -41,6 +41,9 @@ type MachineEdit struct {
 	// OnlyTheseIDs takes the serial or the MACs from a machine that has never reported, if only the other is given.
 	OnlyTheseIDs bool `json:",omitempty"`
 
+	// OnlyNew refuses the edit if its machine already exists.
+	OnlyNew bool `json:",omitempty"`
+
 	// Adopt is for a server that runs already: it is protected, and boots its own disk.
 	Adopt bool `json:",omitempty"`
 
@@ -117,6 +120,10 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		e.Serial = ""
 	}
 	if r.Before, r.Refusal = s.editTarget(e); r.Refusal != nil {
+		return r
+	}
+	if err := s.CheckNew(e); err != nil && s.level >= LevelHistory {
+		r.Refusal = err
 		return r
 	}
 	old := cmp.Or(r.Before, &Machine{ID: e.NewID, RegionID: e.RegionID})
@@ -259,6 +266,24 @@ func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
 		return nil, conflictIn("serial", "multiple machines have serial number %.60q; also specify a MAC address", e.Serial)
 	}
 	return nil, s.checkNewMachine(e.NewID)
+}
+
+// CheckNew refuses an edit with OnlyNew that would change an existing machine.
+func (s *State) CheckNew(e MachineEdit) *Error {
+	if !e.OnlyNew {
+		return nil
+	}
+	m, _ := s.editTarget(e) // planEdit reports its refusals
+	if m == nil {
+		return nil
+	}
+	field, id := "serial", e.Serial
+	if i := slices.IndexFunc(e.MACs, m.IDs.has); i >= 0 {
+		field, id = "macs", e.MACs[i]
+	}
+	refused := refuse(Precondition, "%.60s already belongs to machine %s; edit that machine instead", cmp.Or(id, e.Name), m.Name)
+	refused.Field = field
+	return refused
 }
 
 func conflictIn(field, format string, args ...any) *Error {

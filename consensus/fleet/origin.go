@@ -21,13 +21,14 @@ type Origin struct {
 	Shown   Revision `json:"-"` // as in Command
 
 	IfVersion string `json:"-"` // as in Command
+	Spare     Spare  `json:"-"` // as in Command
 }
 
 // AskedBy returns the command with its origin set.
 func (c Command) AskedBy(o Origin) Command {
 	c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken = o.Name, o.From, o.ActorID, o.ActorRole, o.ByToken
 	c.TokenName, c.SiteRun = o.TokenName, o.SiteRun
-	c.Shown, c.IfVersion = o.Shown, o.IfVersion
+	c.Shown, c.IfVersion, c.Spare = o.Shown, o.IfVersion, o.Spare
 	return c
 }
 

@@ -174,6 +174,9 @@ func (s *State) applyRule(c Command) (any, error) {
 	if err := s.CheckVersion(c.Body, c.IfVersion); err != nil && s.level >= LevelHistory {
 		return nil, err
 	}
+	if err := s.checkSpared(c.Spare); err != nil {
+		return nil, err
+	}
 	_, isCarried := s.asked.(*carried)
 	body, asks := c.Body.(asksForPlans)
 	_, checksItself := c.Body.(CreateBatch) // so that a thousand tasks are not drafted twice

@@ -35,7 +35,11 @@ func (s *Server) formerSettings(ctx context.Context, st *fleet.State, b *fleet.B
 	if len(tasks) == 0 {
 		return nil
 	}
-	return settingsOfTasks(st, tasks, correction)
+	former := settingsOfTasks(st, tasks, correction)
+	// These tasks have run, so only a new request can allow these losses again.
+	shared := &former.Settings
+	shared.EraseOthers, shared.OldData, shared.AllowUnencrypted, shared.SkipClear = "", "", false, false
+	return former
 }
 
 // settingsOfTasks returns the request that repeats what the tasks have in common. correction is user data that has
@@ -49,9 +53,6 @@ func settingsOfTasks(st *fleet.State, tasks []*fleet.Task, correction string) *t
 	if slices.Contains(differing, "network") || slices.Contains(differing, "network_config") {
 		differing = append(differing, "network", "network_config") // one replaces the other
 	}
-	// Only a new request can allow these losses.
-	shared.EraseOthers, shared.OldData, shared.AllowUnencrypted = "", "", false
-	shared.SkipClear = false
 	former := &types.FormerSettings{Settings: shared}
 	former.OwnSettings = needOwnSettings(st, tasks, differing)
 	if !former.OwnSettings && sharePreset(st, tasks) {

@@ -40,5 +40,5 @@ func replacementNotices(t *fleet.Task) []types.Notice {
 		return nil
 	}
 	return view.Warnings("Replaces an unapproved task",
-		"this replaces task "+t.ID+", which "+t.Spec.Purpose()+" and has no approval; its settings are not kept")
+		"this replaces task "+t.ID+", which "+t.Spec.Purpose()+" and has no approval; only the settings in this review apply")
 }

@@ -39,6 +39,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		return &struct{ Body types.Outcomes }{types.Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)
 	}
 	commands := make([]fleet.Body, len(machines))
+	spares := make([]fleet.Spare, len(machines))
 	var shutdowns shutdownCount
 	var owners pinOwners
 	if a.Action == trustCertificates {
@@ -58,7 +59,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		case planned.refusal != nil:
 			refuseOutcome(&out[i], s.problem(planned.refusal))
 		case planned.command != nil:
-			commands[i], out[i].Result = planned.command, "changed"
+			commands[i], spares[i], out[i].Result = planned.command, planned.spare, "changed"
 		}
 		if planned.warning != "" {
 			out[i].Warnings = []string{planned.warning}
@@ -85,7 +86,11 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 			continue
 		}
 		group.Go(func() error {
-			if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
+			_, err := s.cfg.Cluster.Propose(withSpare(ctx, spares[i]), cmd)
+			switch {
+			case fleet.IsSpared(err):
+				out[i].Result, out[i].Effect, out[i].LeftOut = "unchanged", nil, err.Error()
+			case err != nil:
 				refuseOutcome(&out[i], s.problem(err))
 				if shown := out[i].Cancellation; shown != nil { // the task may have just begun to write
 					out[i].Cancellation = view.Cancellation(s.findTask(shown.TaskID, false))

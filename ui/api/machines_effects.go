@@ -15,6 +15,7 @@ import (
 type step struct {
 	command fleet.Body    // nil if there is nothing to do
 	effect  *types.Effect // nil unless the action can switch machines
+	spare   fleet.Spare
 	leftOut string
 	warning string // what could surprise, such as why there is nothing to do
 	refusal error
@@ -52,7 +53,8 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 	if planned.command == nil {
 		return planned
 	}
-	if why := whyLeftOut(a, m); why != "" {
+	planned.spare = spareFor(a, m)
+	if why := planned.spare.Why(m); why != "" {
 		return step{leftOut: why}
 	}
 	if planned.effect == nil || a.Shown == nil {

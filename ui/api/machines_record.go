@@ -18,8 +18,9 @@ import (
 )
 
 type putMachineIn struct {
-	ID   string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
-	Body types.MachineRecord
+	ID          string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
+	IfNoneMatch string `header:"If-None-Match" enum:"*" doc:"With *, returns 412 if the machine already exists"`
+	Body        types.MachineRecord
 }
 
 func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Body types.Machine }, error) {
@@ -33,7 +34,8 @@ func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Bod
 	} else if s.problem(err).Status == http.StatusNotFound {
 		err = declareBy(in.ID, &e)
 	}
-	if err := cmp.Or(err, s.checkDeclaration(in.ID, m, e)); err != nil {
+	e.OnlyNew = in.IfNoneMatch != ""
+	if err := cmp.Or(err, s.checkNew(e), s.checkDeclaration(in.ID, m, e)); err != nil {
 		return nil, err
 	}
 	results, err := s.edit(ctx, []fleet.MachineEdit{e}, false)
@@ -49,6 +51,16 @@ func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Bod
 		out.Body.Warnings = r.Warnings
 	}
 	return out, err
+}
+
+// checkNew is needed until all nodes are upgraded, because the rules ignore OnlyNew before that.
+func (s *Server) checkNew(e fleet.MachineEdit) (err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if refused := st.CheckNew(e); refused != nil {
+			err = refused
+		}
+	})
+	return err
 }
 
 // checkDeclaration keeps the declaration of a new machine from taking over the record of another one. One mistyped MAC

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -8,29 +10,23 @@ import (
 // This file decides which bulk actions leave out protected and out-of-service machines. Clients show its answer, which
 // they get from a dry run. The routes for one machine do not ask it, so a broken server can be rescued by name.
 
-// whyLeftOut says why a bulk action leaves the machine out, or is empty.
-func whyLeftOut(a types.MachinesAction, m *fleet.Machine) string {
-	switch a.Action {
-	case "forget":
-		if a.Select == "" && !a.Selected {
-			return "" // the user has named it
-		}
-	case "power_on":
-		if m.OutOfService == "" {
-			return "" // it interrupts nothing, and the effect marks a protected machine
-		}
+// spareFor says when a bulk action leaves the machine out.
+func spareFor(a types.MachinesAction, m *fleet.Machine) fleet.Spare {
+	if a.Action == "forget" && a.Select == "" && !a.Selected {
+		return fleet.Spare{} // the user has named it
 	}
-	return whySetAside(m)
+	// Powering on interrupts nothing, and the effect marks a protected machine.
+	return fleet.Spare{MachineID: m.ID, IfProtected: a.Action != "power_on"}
+}
+
+func withSpare(ctx context.Context, spare fleet.Spare) context.Context {
+	origin := fleet.OriginOf(ctx)
+	origin.Spare = spare
+	return fleet.WithOrigin(ctx, origin)
 }
 
 func whySetAside(m *fleet.Machine) string {
-	switch {
-	case m.OutOfService != "":
-		return "the machine is out of service: " + m.OutOfService
-	case m.Protected:
-		return "the machine is protected"
-	}
-	return ""
+	return fleet.Spare{MachineID: m.ID, IfProtected: true}.Why(m)
 }
 
 // poolAdditions returns the IDs of the selected machines that are not set aside.

@@ -1,10 +1,13 @@
 package api_test
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -51,4 +54,36 @@ func TestAPoolLeavesOutSelectedMachinesThatAreSetAside(t *testing.T) {
 	r.ask("PUT /machines/m1", `{"out_of_service":"bad DIMM"}`, 200)
 	r.ask("POST /machines/actions", preview, 200, "bad DIMM")
 	r.ask("PUT /pools/lab", `{"machines":["m0"],"selected":["m1","m2"]}`, 200, `"m0"`, `!"m1"`, `"m2"`)
+}
+
+func TestANodeThatIsBehindLeavesOutAMachineThatWasJustSetAside(t *testing.T) {
+	for name, action := range map[string]types.MachinesAction{
+		"power off":       {Action: "power_off", Shutdowns: new(3)},
+		"boot":            {Action: "boot", Profile: "agent"},
+		"boot every time": {Action: "boot_every_time", Profile: "rescue"},
+		"forget":          {Action: "forget", Selected: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newBatchRack(t, 3)
+			action.Machines = []string{"m0", "m1", "m2"}
+			for i, id := range action.Machines {
+				r.propose(fleet.PutBMC{MachineID: id, Address: new(fmt.Sprintf("10.0.9.%d", i+1))})
+			}
+			lagging := r.behindFromNow()
+			r.ask("POST /machines/m0/protect", "", 200)
+			r.ask("PUT /machines/m1", `{"out_of_service":"bad DIMM"}`, 200)
+			var answer types.Outcomes
+			if err := json.Unmarshal(lagging.ask("POST /machines/actions", action, 200), &answer); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for _, o := range answer.Machines {
+				got = append(got, cmp.Or(o.LeftOut, o.Problem, o.Result))
+			}
+			want := []string{"the machine is protected", "the machine is out of service: bad DIMM", "changed"}
+			if !slices.Equal(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
 }

@@ -305,6 +305,20 @@ func TestARefusedReviewNamesTheFieldThatRepairsIt(t *testing.T) {
 	}
 }
 
+func TestARepairStartsFromWhatTheTaskMayErase(t *testing.T) {
+	r := withoutKey.rack(t)
+	settings := withoutKey.settings()
+	settings.EraseOthers, settings.OldData, settings.AllowUnencrypted, settings.SkipClear = "quick", "erase", true, true
+	from := r.task(r.ask("POST /tasks", map[string]any{"machine_id": "m1", "settings": settings}, 201)).RepairFrom
+	if from == nil {
+		t.Fatal("the task has nothing to repair from")
+	}
+	if got := from.Settings; got.EraseOthers != "quick" || got.OldData != "erase" || !got.AllowUnencrypted || !got.SkipClear {
+		t.Errorf("got erase_others %q, old_data %q, allow_unencrypted %t and skip_clear %t, want those of the task",
+			got.EraseOthers, got.OldData, got.AllowUnencrypted, got.SkipClear)
+	}
+}
+
 func TestABatchRowShowsOnlyARenameThatIsStillToCome(t *testing.T) {
 	r := newBatchRack(t, 1)
 	approval := r.tick(r.ask("POST /batches/plan", `{"select":"ser","settings":{"names":"db-01"}}`, 200))

@@ -145,3 +145,31 @@ func TestANodeThatIsBehindDropsNoPartOfAPolicyChange(t *testing.T) {
 	adminOn(lagging).askIf(read, "PUT /policy", policy("refuse"), 412)
 	current.askIf(read, "PUT /policy", policy("refuse"), 200)
 }
+
+// behindFromNow returns a second node of the cluster, which applies nothing more.
+func (r batchRack) behindFromNow() batchRack {
+	r.Helper()
+	cfg := r.node.Config()
+	lagging := &behind{Cluster: cfg.Cluster}
+	cfg.Cluster.View(func(st *fleet.State) { lagging.state = st.Clone() })
+	cfg.Cluster = lagging
+	server, err := api.New(cfg)
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.server = server
+	return r
+}
+
+func TestAddingAMachineChangesNoExistingOne(t *testing.T) {
+	const onlyNew, route = "If-None-Match: *", "PUT /machines/02:00:00:00:09:01"
+	r := newBatchRack(t, 0)
+	lagging := r.behindFromNow()
+	r.askIf(onlyNew, route, `{"name": "first", "serial": "S1", "note": "kept"}`, 200)
+	for _, node := range []batchRack{r, lagging} {
+		node.askIf(onlyNew, route, `{"note": "lost"}`, 412)
+		node.askIf(onlyNew, "PUT /machines/S1", `{"name": "second", "serial": "S1"}`, 412)
+	}
+	r.ask("GET /machines/first", "", 200, `"note":"kept"`)
+	r.askIf("", route, `{"note": "edited"}`, 200)
+}

@@ -54,6 +54,26 @@ test('a waiting task without a key is repaired from its review, and keeps its ot
   assert.equal((await node.api(`tasks/${old.id}`)).status, 'cancelled');
 });
 
+test('a repair keeps what the task may erase, and takes no settings from the default preset', async (t) => {
+  const node = await startRack();
+  const settings = { image: 'cloud', disk: 'largest', erase_others: 'quick', old_data: 'erase', allow_unencrypted: true, skip_clear: true };
+  await node.api('tasks', { machine_id: 'm-2', settings });
+  const preset = { default: true, image: 'cloud', names: 'web-{1..9}', disk: 'smallest', fast_boot: true, user_data: userData };
+  await node.api('presets/base', preset, 'PUT');
+  const page = await visit(t, node, '#/m/m-2');
+  await act(page, 'approve');
+  await page.click('dialog [data-repair=ssh_keys]');
+  await page.waitForSelector('dialog:has-text("It had no preset")');
+  const planned = page.waitForResponse((r) => r.url().endsWith('/batches/plan') && r.request().postDataJSON().settings.ssh_keys);
+  await page.fill('#f-ssh_keys', key);
+  const response = await planned, request = response.request().postDataJSON();
+  assert.equal(response.status(), 200, await response.text());
+  assert.deepEqual({ image: 'cloud', ...request.settings }, { ...settings, ssh_keys: [key] });
+  assert.deepEqual(request.without.toSorted(), ['fast_boot', 'names', 'user_data']);
+  const [row] = (await response.json()).machines;
+  assert.equal(row.hostname, row.name);
+});
+
 test('a waiting batch with discarded user data is repaired together, unless that would lose hostnames', async (t) => {
   const node = await startRack();
   const settings = { image: 'cloud', ssh_keys: [key], user_data: needsLabel };

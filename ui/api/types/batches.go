@@ -82,7 +82,7 @@ type FormerSettings struct {
 	Preset      string         `json:"preset,omitempty" doc:"Preset that all tasks used, if it still exists. Omitted with own_settings"`
 	OwnSettings bool           `json:"own_settings,omitempty" doc:"Whether to start from each machine's own settings, because no preset would give the machines the same settings again"`
 	Overrides   []string       `json:"overrides,omitempty" doc:"Names of the settings that were given in place of the preset's or the machines' own"`
-	Settings    fleet.Settings `json:"settings" doc:"Settings that are the same in all tasks, except for those that allow erasing more data. Failed user data is replaced by its correction, if there is one"`
+	Settings    fleet.Settings `json:"settings" doc:"Settings that are the same in all tasks. Those that allow the loss of more data are only included in repair_from. Failed user data is replaced by its correction, if there is one"`
 }
 
 // Second tells in advance whether a second person has to approve.

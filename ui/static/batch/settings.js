@@ -20,6 +20,10 @@ function typedBefore({ preset, own_settings: isOwn, overrides = [], settings }) 
   return Object.fromEntries(names.map((name) => [name, all[name]]));
 }
 
+/** What a repair starts from, so that it has no setting that the waiting task lacks. */
+const noSettings = Object.fromEntries(['disk', 'mirror', 'data', 'erase_others', 'user_data', 'keep_root_size', 'fast_boot',
+  'network', 'network_config', 'names'].map((name) => [name, undefined]));
+
 /** The settings that the review can save to a preset. */
 const savable = /** @type {const} */ ({ ssh_keys: 'SSH keys', user_data: 'user data' });
 
@@ -32,14 +36,18 @@ export class BatchSettings {
   #unseen = new Set();
   /** The version of the preset that this form has saved. @type {string|undefined} */
   #savedVersion;
+  /** Whether the form has started from waiting tasks, to which the preset adds nothing but missing SSH keys. */
+  #isRepair = false;
 
   /**
    * @param {API.Store} store @param {string[]} ids the machines
-   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task, former?: API.FormerSettings}} known
+   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task, former?: API.FormerSettings,
+   *   isRepair?: boolean}} known
    *   own is set if any of the machines has settings of its own, and machine and lastTask if there is only one
    * @param {import('../review/subjects.js').Listeners} on
    */
-  constructor(store, ids, { presets, own, machine, lastTask, former }, on) {
+  constructor(store, ids, { presets, own, machine, lastTask, former, isRepair = false }, on) {
+    this.#isRepair = isRepair;
     this.earlierKeys = lastTask?.network_config?.ssh_keys;
     this.presets = presets;
     this.own = own;
@@ -65,14 +73,16 @@ export class BatchSettings {
       this.#paint();
       on.changed();
     };
-    this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted' });
+    this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted', checked: Boolean(former?.settings.allow_unencrypted) });
     const canEncrypt = [...store.images.values()].some((image) => image.encrypts);
-    const confirmation = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted || (canEncrypt && m?.preset))
+    const mayBeEncrypted = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted || (canEncrypt && m?.preset));
+    const confirmation = (mayBeEncrypted || this.allowUnencrypted.checked)
       && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now, or whose preset encrypts');
-    this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear' });
-    const skipClear = canEncrypt
+    this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear', checked: Boolean(former?.settings.skip_clear) });
+    const skipClear = (canEncrypt || this.skipClear.checked)
       && h('label.check', null, this.skipClear, 'Do not clear used disks before an encrypted install. Their old data stays readable.');
-    this.main = h('div.review-settings', { oninput }, this.choiceField, this.ownNote, this.form.imageField,
+    this.repairNote = h('p.soft', { hidden: !isRepair }, 'The settings are copied from the waiting task.');
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.repairNote, this.ownNote, this.form.imageField,
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, skipClear, this.form.otherFields()));
     this.#list(former?.preset ?? this.#usualChoice);
@@ -81,7 +91,12 @@ export class BatchSettings {
     const image = tasks.every((task) => task?.actions.includes('approve')) && tasks[0]?.image;
     // A finished install has named the machine, which may have been renamed since.
     const names = lastTask?.status !== 'completed' && lastTask?.network_config?.hostname;
-    this.#fill({ ...image && { image }, ...names && { names }, ...former && typedBefore(former) });
+    const typed = isRepair ? former?.settings : former && typedBefore(former);
+    const blank = isRepair && { ...noSettings, old_data: this.preset?.old_data && 'keep' }; // old_data cannot be switched off
+    this.#fill({ ...blank, ...image && { image }, ...names && { names }, ...typed });
+    if (isRepair && this.preset && !former?.preset) {
+      this.repairNote.append(` It had no preset. This install uses the default preset ${this.preset.name}, but takes only missing SSH keys from it.`);
+    }
   }
 
   /** Takes the reader to the user data, so that it can be corrected. */
@@ -97,6 +112,8 @@ export class BatchSettings {
     this.choice.value = name;
     this.choice.focus();
     this.#unseen.clear();
+    this.#isRepair = false;
+    this.repairNote.hidden = true;
     this.#fill();
     this.on.changed();
   }
@@ -117,8 +134,14 @@ export class BatchSettings {
   request() {
     const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true },
       ...this.skipClear.checked && { skip_clear: true } };
-    const without = [...this.form.switchedOff(this.#base) ?? [], ...this.#edited(settings)];
+    const without = [...this.form.switchedOff(this.#base) ?? [], ...this.#edited(settings), ...this.#leftEmpty()];
     return { preset: this.preset?.name, own_settings: this.own && true, settings, without: without.length ? without : undefined };
+  }
+
+  /** The preset's settings that a repair must not pick up through an empty field. */
+  #leftEmpty() {
+    const shown = this.form.read();
+    return this.#isRepair ? /** @type {const} */ (['disk', 'names']).filter((name) => this.preset?.[name] && !shown[name]) : [];
   }
 
   /**
@@ -182,10 +205,12 @@ export class BatchSettings {
       // With own_settings, data disks are erased only if this request says so.
       this.#base = { ...preset, ...own && { old_data: undefined }, ...noRule };
       this.form.write({ image: this.form.image.value || this.lastImage, ssh_keys: this.earlierKeys, ...this.#base, ...typed });
-      this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.#base, disk: machine?.disk || preset?.disk });
+      const inherited = this.#isRepair ? { disk: undefined, names: undefined } : { disk: preset?.disk };
+      const defaultKeys = this.presets.find((p) => p.default)?.ssh_keys;
+      this.form.fallBackTo({ ssh_keys: defaultKeys, ...this.#base, ...inherited, ...machine?.disk && { disk: machine.disk } });
     }
     this.userData.open ||= this.form.userData.value !== '';
-    if (this.ownNote) this.ownNote.hidden = Boolean(preset);
+    if (this.ownNote) this.ownNote.hidden = Boolean(preset) || this.#isRepair;
     this.#paint();
   }
 
@@ -197,7 +222,7 @@ export class BatchSettings {
     const source = this.#sourcePreset;
     this.saveUserData.hidden = !source || [undefined, this.#base.user_data, source.user_data].includes(s.user_data);
     this.saveUserData.textContent = `Save to preset ${source?.name}`;
-    const namesAndDisk = this.form.machine ? [] : [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];
+    const namesAndDisk = this.form.machine ? [] : [s.names ?? (!this.#isRepair && preset?.names), `disk: ${s.disk ?? this.form.disk.placeholder}`];
     this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
       s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }

@@ -110,6 +110,8 @@ export class SettingsForm {
     this.keys.value = s.ssh_keys?.join('\n') ?? '';
     this.names.value = s.names ?? '';
     const disk = s.disk ?? '', first = this.diskIDs.includes(disk) ? disk : this.diskIDs.find((id) => disk.startsWith(`${id},`)) ?? disk;
+    const isUnlisted = this.disk.options && ![...this.disk.options].some((option) => option.value === first);
+    if (isUnlisted) this.disk.append(...options([[first, first]])); // such as a rule
     this.disk.value = first;
     this.second.value = disk.slice(first.length + 1);
     this.mirror.checked = Boolean(s.mirror);

@@ -1,6 +1,6 @@
 // The dialog that adds one machine, or edits what people have said about it.
 
-import { api, Refused } from '../client/api.js';
+import { api, callIf, Refused } from '../client/api.js';
 import { furtherFields } from '../client/record_fields.js';
 import { pendingErases, show } from '../lib/dialogs.js';
 import { field, showError } from '../lib/fields.js';
@@ -23,7 +23,7 @@ export function open(app, machine) {
       try {
         const record = changes(dialog, m ?? {});
         /** @type {API.Machine} */
-        const saved = await api.putMachine(m?.id ?? await newKey(record), record);
+        const saved = await (m ? api.putMachine(m.id, record) : add(record));
         dialog.close();
         if (!m) app.go(`#/m/${saved.id}`);
         if (saved.warnings?.length) show({ title: `Saved ${saved.name}`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
@@ -102,15 +102,11 @@ function pairChanges(name, before, typed) {
   return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));
 }
 
-/** The MAC or serial to declare a machine by. PUT would change an existing machine, which is not what "add" means. @param {Record<string, any>} record */
-async function newKey({ macs = [], serial, name }) {
-  if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number to identify the machine when it boots.');
-  for (const [location, key] of [...macs.map((/** @type {string} */ mac) => ['macs', mac]), ['serial', serial], ['name', name]]) {
-    /** @type {API.Machine|''|undefined} */
-    const known = key && await api.machine(key).catch((e) => { if (e.status !== 404) throw e; });
-    if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that machine instead.`);
-  }
-  return macs[0] ?? serial;
+/** Declares a machine. The precondition keeps the node from changing an existing one. @param {Record<string, any>} record */
+function add(record) {
+  const key = record.macs?.[0] ?? record.serial;
+  if (!key) throw refusal('macs', 'Enter a MAC address or a serial number to identify the machine when it boots.');
+  return callIf(undefined, 'PUT', `/machines/${encodeURIComponent(key)}`, record);
 }
 
 /** @param {string} location @param {string} message */

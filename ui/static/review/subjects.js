@@ -59,7 +59,7 @@ export async function selection(store, ids, erases, on, { after, updates, from }
   /** @type {API.Review|undefined} */
   const earlier = corrected && (corrected.keeps_settings || !machine) ? await api.reviewBatch(corrected.id) : undefined;
   const former = from || (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
-  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former });
+  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former, isRepair: Boolean(from) });
   const roll = (machine && !earlier?.roll) || erases ? undefined : rollFields(on.changed, earlier?.roll);
   const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
   return {
@@ -89,13 +89,13 @@ export async function selection(store, ids, erases, on, { after, updates, from }
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
- * @param {{own?: API.OwnSettings, former?: API.FormerSettings}} start
+ * @param {{own?: API.OwnSettings, former?: API.FormerSettings, isRepair: boolean}} start
  */
-async function installSettings(store, ids, machine, on, { own, former }) {
+async function installSettings(store, ids, machine, on, { own, former, isRepair }) {
   const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
   const [{ presets }, lastTask] = await Promise.all([api.presets(),
     machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
-  return new BatchSettings(store, ids, { presets, own: hasOwn ? own : undefined, machine, lastTask, former }, on);
+  return new BatchSettings(store, ids, { presets, own: hasOwn ? own : undefined, machine, lastTask, former, isRepair }, on);
 }
 
 /** @param {unknown} e @returns {never} */
