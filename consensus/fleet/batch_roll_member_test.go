@@ -158,11 +158,13 @@ func TestAMemberIsRepairedOnlyByALaterInstallThatRuns(t *testing.T) {
 			"retried":   {false, []memberChange{repaired, memberStatus(wire.StatusReady)}},
 			"forgotten": {false, []memberChange{repaired, memberForgotten}},
 			"own task":  {false, []memberChange{repaired, func(m *Machine, task *Task) { m.Installed.TaskID = task.ID }}},
-			"old OS":    {false, []memberChange{repaired, func(m *Machine, _ *Task) { m.Installed.At = time.Time{} }}},
+			"old OS":    {false, []memberChange{repaired, func(m *Machine, _ *Task) { m.Installed.TaskID = "former" }}},
+			"misdated":  {true, []memberChange{repaired, func(m *Machine, _ *Task) { m.Installed.At = time.Time{} }}},
 			"silent":    {ready != "", []memberChange{repaired, func(m *Machine, _ *Task) { m.Installed.CameUp = time.Time{} }}},
 		}.check(t, func(s *State, _ *Machine, task *Task) bool {
 			b := s.Batch("b")
 			b.Items[0].MachineID = task.MachineID
+			b.Roll.FormerInstalls[0] = "former"
 			b.Roll.Ready = ready
 			b.Roll.Turns[0].Stage = TurnDown
 			return s.isRepaired(b, 0)
