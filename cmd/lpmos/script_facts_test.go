@@ -208,7 +208,11 @@ func (f *apiFacts) compareEveryKind() {
 	metrics := httptest.NewRecorder()
 	f.handler.ServeHTTP(metrics, httptest.NewRequest(http.MethodGet, "http://127.0.0.1:8080/metrics", nil))
 	for kind, count := range view.ProblemCounts(f.stats) {
-		f.expect("the " + string(kind) + " example")
+		if kind == types.ProblemWaiting {
+			f.expect("WAITING 1 more") // the fleet's own waiting machines come before the planted one
+		} else {
+			f.expect("the " + string(kind) + " example")
+		}
 		want := fmt.Sprintf("lpmos_problems{kind=%q} %d\n", kind, count)
 		if count == 0 || !strings.Contains(metrics.Body.String(), want) {
 			f.ts.Fatalf("%s: the list has %d, want more than 0, and the same in the metrics", kind, count)

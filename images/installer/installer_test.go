@@ -69,7 +69,7 @@ var layouts = map[string]struct {
 		map[string]string{"boot/linux26": "k", "boot/initrd.img": "i", ".cd-info": "x"},
 		"A LABEL",
 		[]string{" proxmox-start-auto-installer"},
-		[]string{"[first-boot]\n", "efibootmgr -q -o", "[disk-setup]\nfilesystem = \"ext4\"\nfilter.ID_WWN_WITH_EXTENSION = \"0x5000c500a0b1c2d3\"\n", `url = "http://10.0.0.1:80/up/tok"`, `root-ssh-keys = ["ssh-ed25519 AAAA ops@example"]`},
+		[]string{"[first-boot]\n", "efibootmgr -q -o", "[disk-setup]\nfilesystem = \"ext4\"\nfilter.ID_WWN_WITH_EXTENSION = \"0x5000c500a0b1c2d3\"\n", `url = "http://10.0.0.1:80/up/tok"`, `root-ssh-keys = ["ssh-ed25519 AAAA ops@example", "ssh-rsa BBBB"]`},
 	},
 	"Debian": {
 		map[string]string{".disk/info": "Debian GNU/Linux 12.7.0 \"Bookworm\" - Official amd64 DVD Binary-1 with firmware 20240831-10:40", "install.amd/vmlinuz": "k", "dists/bookworm/Release": "r"},

@@ -281,10 +281,12 @@ func (m *monitoring) judgeAllClear(s subject, listedAt time.Time, how string) {
 func (m *monitoring) judgeAlarm(s subject) {
 	h, t := s.host, s.host.truth
 	staysOffAfterCut := h.stage == off && t.offAt.Equal(t.rackCutAt) && later(t.touchedAt, t.switchedAt).Before(t.rackCutAt)
+	// Without its cable, the node sends nothing to a BMC, so a reboot fails although the BMC has seen no error.
+	failedWithoutCable := h.record().Power.Failed() != nil && time.Since(m.noCarrier) < noticeTime
 	switch {
 	case s.kind == types.ProblemPoweredOff && staysOffAfterCut:
 		m.fail("invariant 21: %s has stayed off after a power cut, but that is only a notice", h.name)
-	case s.kind == types.ProblemBMC && t.bmcErrorAt.IsZero():
+	case s.kind == types.ProblemBMC && t.bmcErrorAt.IsZero() && !failedWithoutCable:
 		m.fail("invariant 23: the BMC of %s is listed, although it has never failed", h.name)
 	case s.kind == types.ProblemUnreachable && time.Since(t.serviceChangedAt) > bootGrace && t.serves(h.stage) && time.Since(t.servingSince) > noticeTime:
 		m.fail("invariant 23: %s is listed as not responding while it serves", h.name)
