@@ -15,14 +15,20 @@ import (
 // cancelIn names a task or a batch.
 type cancelIn struct {
 	ID   string `path:"id" maxLength:"64"`
-	Body *types.CancelRequest
+	Body *cancelPrecondition
+}
+
+// cancelPrecondition may be null, which some clients send for a POST without a body.
+type cancelPrecondition struct {
+	_ struct{} `nullable:"true"`
+	types.CancelRequest
 }
 
 func (in *cancelIn) request() types.CancelRequest {
 	if in.Body == nil {
 		return types.CancelRequest{}
 	}
-	return *in.Body
+	return in.Body.CancelRequest
 }
 
 // cancelCommand returns the command that cancels the task with this ID. t is that task, or nil.
