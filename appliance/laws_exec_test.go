@@ -11,11 +11,11 @@ import (
 	"testing"
 )
 
-// starters are the packages that may start programs: the virtual rack, what builds
+// starters are the packages that may start programs: the user's ssh, the virtual rack, what builds
 // or prepares images, the benches, the tests' kit, the generator of the Go client's tests, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
 // A serving node uses none of them: under appliance/host/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/e2e/released/goclient", "appliance/bench/rack", "appliance/bench/raft", "appliance/bench/wan", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/capture", "images/imagetest", "images/bootimage/builder"}
+var starters = []string{"agent/plain/userssh", "appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/e2e/released/goclient", "appliance/bench/rack", "appliance/bench/raft", "appliance/bench/wan", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/capture", "images/imagetest", "images/bootimage/builder"}
 
 // inImage is the file that starts an image's own shell, in its chroot, with a constant script.
 const inImage = "images/prepare/chroot.go"
@@ -27,6 +27,7 @@ var overSSH = map[string]string{
 	"cmd/lpmos/installcmd/ssh_login.go":          `"ssh"`, // ssh -G only prints the user's configuration
 	"cmd/lpmos/installcmd/ssh_jump.go":           `"ssh"`,
 	"cmd/lpmos/machinecmd/machine_ssh_client.go": `"ssh"`, // machine ssh passes on the user's own command
+	"cmd/lpmos/labcmd/lab_ssh.go":                `"ssh"`,
 	"agent/takeover/linux.go":                    `"systemctl"`,
 	"agent/takeover/kexec_tools.go":              `"systemctl"`,
 }
@@ -71,6 +72,9 @@ func TestNothingStartsAShell(t *testing.T) {
 					return true
 				}
 				of, _ := what.X.(*ast.Ident)
+				if what.Sel.Name == "Command" && (of == nil || of.Name != "exec") {
+					of = ast.NewIdent("userssh") // its function, or the method of its User
+				}
 				if of == nil {
 					return true
 				}
@@ -94,6 +98,8 @@ func TestNothingStartsAShell(t *testing.T) {
 					if only := overSSH[pkg+"/"+name]; only != "" && (program == nil || program.Value != only) {
 						t.Errorf("%s may start only %s", at, only)
 					}
+					fallthrough
+				case "userssh.Command":
 					for _, arg := range call.Args {
 						lit, _ := arg.(*ast.BasicLit)
 						if lit == nil || lit.Kind != token.STRING {

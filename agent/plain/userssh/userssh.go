@@ -106,5 +106,5 @@ func (u User) isDenied(path string) bool {
 	if _, err := os.Stat(path); err != nil {
 		return false
 	}
-	return u.Command(context.Background(), "/bin/sh", "-c", `test -r "$1"`, "sh", path).Run() != nil
+	return u.Command(context.Background(), "test", "-r", path).Run() != nil
 }

@@ -94,5 +94,7 @@ func apiDocument(t *testing.T) []byte {
 // configWithoutProse returns the keys of "lpmos config reference" with their variables, flags and examples.
 func configWithoutProse() []byte {
 	keyOrExample := regexp.MustCompile(`(?m)^(# \(LPMOS_.*|\w+:.*|# \w+:|#  +[^ #].*)\n`)
-	return []byte(strings.Join(keyOrExample.FindAllString(config.Reference(), -1), ""))
+	// A key whose default depends on its being unset is commented out.
+	text := regexp.MustCompile(`(?m)^(# \(LPMOS_.*\n)# (\w+: )`).ReplaceAllString(config.Reference(), "$1$2")
+	return []byte(strings.Join(keyOrExample.FindAllString(text, -1), ""))
 }

@@ -67,6 +67,7 @@ uefi_loader: "auto"
 # (LPMOS_HTTPS_BOOT, --https-boot)
 https_boot: "off"
 # (LPMOS_RELEASE_AFTER, --release-after)
+release_after: 10m
 # (LPMOS_NO_ROUTER_ADVERTISEMENT, --no-router-advertisement)
 no_router_advertisement: false
 # (LPMOS_TFTP_SINGLE_PORT, --tftp-single-port)

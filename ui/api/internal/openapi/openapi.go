@@ -136,6 +136,9 @@ func Publish(doc huma.OpenAPI) ([]byte, error) {
 		}
 	}
 	declareNulls(schemas, originals)
+	// huma leaves out the schemas that nothing refers to, but generated clients have types for them. An extension
+	// replaces the field of its name.
+	doc.Components.Extensions = map[string]any{"schemas": schemas.Map()}
 	b, err := json.MarshalIndent(&doc, "", "  ")
 	return append(b, '\n'), err
 }

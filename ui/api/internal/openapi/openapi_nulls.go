@@ -29,8 +29,6 @@ func declareNulls(published, original huma.Registry) {
 			}
 			nullable := *published.SchemaFromRef(property.Ref)
 			nullable.Nullable = true
-			// huma drops a schema that nothing refers to, and generated clients would lose its type.
-			nullable.Extensions = map[string]any{"x-copy-of": &huma.Schema{Ref: property.Ref}}
 			ref := property.Ref + suffix
 			published.Map()[strings.TrimPrefix(ref, prefix)] = &nullable
 			schema.Properties[key] = &huma.Schema{Ref: ref, Description: property.Description, Deprecated: property.Deprecated}
