@@ -6,6 +6,8 @@ import { powerAdvice } from '../machine/advice.js';
 import { keyboards } from './terminal_keys.js';
 import { TerminalView } from './terminal_view.js';
 
+/** @import * as API from '../types.js' */
+
 await styles('console/console.css');
 
 const maxMessage = 4096, maxPaste = 65536; // bytes
@@ -43,7 +45,7 @@ export class Console {
   #keys = h('div.actions', { hidden: true });
   #help = h('p.soft', { id: 'console-help' });
 
-  /** @param {import('../types.js').MachinePage} page */
+  /** @param {API.MachinePage} page */
   constructor(page) {
     this.#page = page;
     this.app = page.app;

@@ -15,6 +15,8 @@ import { split } from '../review/split.js';
 import { openWith } from '../lib/sheet.js';
 import { diskID, diskName } from '../lib/text.js';
 
+/** @import * as API from '../types.js' */
+
 /** @param {any} app */
 const onlyRescue = (app) => app.emergency || app.socket.who?.role === 'holder';
 
@@ -26,9 +28,9 @@ export function open(app, _action, row, chosen) {
   });
 }
 
-/** A profile has few notices, so none is folded. @param {import('../types.js').Notice[]} notices */
+/** A profile has few notices, so none is folded. @param {API.Notice[]} notices */
 function drawNotices(notices) {
-  const isGrave = (/** @type {import('../types.js').Notice} */ n) => n.level === 'blocker' || n.level === 'danger';
+  const isGrave = (/** @type {API.Notice} */ n) => n.level === 'blocker' || n.level === 'danger';
   const others = notices.filter((n) => !isGrave(n));
   return [notices.filter(isGrave).map((n) => h('p.note.bad', null, n.text)),
     others.length > 0 && h('div.note', null, others.map((n) => h('p', null, n.text)))];
