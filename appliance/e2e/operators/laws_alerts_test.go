@@ -282,7 +282,7 @@ func (m *monitoring) judgeAlarm(s subject) {
 	h, t := s.host, s.host.truth
 	staysOffAfterCut := h.stage == off && t.offAt.Equal(t.rackCutAt) && later(t.touchedAt, t.switchedAt).Before(t.rackCutAt)
 	// Without its cable, the node sends nothing to a BMC, so a reboot fails although the BMC has seen no error.
-	failedWithoutCable := h.record().Power.FailedAction != "" && time.Since(m.noCarrier) < noticeTime
+	failedWithoutCable := h.record().Power.FailedAction != "" && !m.noCarrier.IsZero()
 	switch {
 	case s.kind == types.ProblemPoweredOff && staysOffAfterCut:
 		m.fail("invariant 21: %s has stayed off after a power cut, but that is only a notice", h.name)
