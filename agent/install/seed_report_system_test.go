@@ -116,7 +116,7 @@ func (c *container) boot() (awaitShutdown func()) {
 	go func() { exited <- cmd.Wait() }()
 	c.t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // an orderly shutdown
-		<-exited
+		<-exited                                //nolint:errcheck // only its end matters, and staticcheck refuses _ = <-
 	})
 	return func() { testkit.Until(c.t, "the container shuts down", func() bool { return len(exited) > 0 }) }
 }

@@ -166,7 +166,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	_, _ = fmt.Fprintf(o.Out, "%8.1fs  rack        %d node(s) and %d machine(s) %s (%s: %s); this host's interfaces are not touched\n",
 		time.Since(r.start).Seconds(), len(r.nodes), len(list), where, accel, why)
 	for _, n := range r.nodes {
-		fmt.Fprintf(o.Out, "%8.1fs  %-11s dashboard: %s  log: %s\n", time.Since(r.start).Seconds(), n.Name, n.URL, n.Log())
+		_, _ = fmt.Fprintf(o.Out, "%8.1fs  %-11s dashboard: %s  log: %s\n", time.Since(r.start).Seconds(), n.Name, n.URL, n.Log())
 	}
 	return nil
 }

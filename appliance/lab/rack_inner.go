@@ -267,7 +267,7 @@ func (r *rack) powerOff() {
 func (r *rack) say(who, format string, args ...any) {
 	r.printing.Lock()
 	defer r.printing.Unlock()
-	fmt.Fprintf(r.out, "%8.1fs  %-11s %s\n", time.Since(r.Start).Seconds(), who, fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintf(r.out, "%8.1fs  %-11s %s\n", time.Since(r.Start).Seconds(), who, fmt.Sprintf(format, args...))
 }
 
 func listenSocket(path string) (net.Listener, error) {

@@ -160,7 +160,7 @@ func TestEachSiteHasRoomForOneFleet(t *testing.T) {
 		mustFail(t, c.SimulateAt(ctx, site, nil, io.Discard), "specify a valid site")
 	}
 	cancel()
-	<-ended
+	<-ended //nolint:errcheck // only its end matters, and staticcheck refuses _ = <-
 }
 
 func mustSucceed(t *testing.T, err error) {

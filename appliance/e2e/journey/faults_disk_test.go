@@ -247,6 +247,6 @@ func (r *faultRig) powerOn(o sim.Options) <-chan error {
 		_, err := sim.Run(r.Context(), o)
 		ended <- err
 	}()
-	r.Cleanup(func() { <-ended })
+	r.Cleanup(func() { <-ended }) //nolint:errcheck // only its end matters, and staticcheck refuses _ = <-
 	return ended
 }

@@ -67,7 +67,7 @@ func (h *fakeServiceHost) systemctl(ctx context.Context, verb string) error {
 		defer close(ended)
 		ended <- appliance.Run(h.t.Context(), cfg, "test", slog.New(slog.DiscardHandler), nil, appliance.Welcome{})
 	}()
-	h.t.Cleanup(func() { <-ended })
+	h.t.Cleanup(func() { <-ended }) //nolint:errcheck // only its end matters, and staticcheck refuses _ = <-
 	ctx, cancel := context.WithTimeout(ctx, testkit.Patience)
 	defer cancel()
 	for {
