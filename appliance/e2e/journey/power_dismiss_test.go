@@ -29,5 +29,7 @@ func TestARebootThatWasNotCarriedOutEnds(t *testing.T) {
 	wantInstalled("cycle")
 	r.run(r.lpmos("lab", "bmc", "--dir", r.dir, "sim0", "--heal"))
 	r.run(r.lpmos("machine", "power", name, "status"))
+	wantInstalled("cycle") // a working BMC does not make up for the reboot
+	r.run(r.lpmos("machine", "power", name, "restart", "--confirm", "1"))
 	wantInstalled("")
 }

@@ -160,7 +160,7 @@ func upgradeOnce(t *testing.T, old string) {
 // and work once there are none.
 func (h *host) tryNewFeatures(behind ...*host) {
 	h.s.Helper()
-	out, err := h.try("lpmos preset add searching --image tiny --static --search example.org")
+	out, err := h.try("lpmos preset add default-mtu --image tiny --static --mtu none")
 	isUnnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
 	if len(behind) == 0 && err != nil || slices.ContainsFunc(behind, isUnnamed) {
 		// Reported at the end, so that the rest of the round still runs.
