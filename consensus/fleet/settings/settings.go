@@ -44,6 +44,10 @@ type Settings struct {
 	// SkipClear holds for one request too, because whoever sets it has to know what the disks have held.
 	SkipClear bool `json:"skip_clear,omitempty" doc:"Do not overwrite used OS disks before an encrypted install, so their old data stays readable. Applies to one request, and is not allowed in a preset"`
 
+	// Profile takes the place of Image, and AlsoDisks are its disks after the first. They need level 11.
+	Profile   string   `json:"profile,omitempty" doc:"Boot profile whose installer writes the OS. Cannot be combined with image"`
+	AlsoDisks []string `json:"also_disks,omitempty" maxItems:"8" doc:"Serials or WWNs of additional disks for the profile's installer"`
+
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`
 	// EraseDisks are serials, WWNs, paths or rules. Without them, all disks in the machine are erased.

@@ -105,6 +105,8 @@ type ReviewRow struct {
 	Name         string         `json:"name"`
 	Hostname     string         `json:"hostname"`
 	Image        string         `json:"image,omitempty"`
+	Profile      string         `json:"profile,omitempty" doc:"Boot profile whose installer writes the OS. The image field is then the word profile and this name"`
+	NoReport     bool           `json:"no_report,omitempty" doc:"Whether the task ends when the installer starts, because its profile does not report"`
 	TaskID       string         `json:"task_id,omitempty" doc:"ID of the machine's existing task, whose settings are used"`
 	Replaces     string         `json:"replaces,omitempty" doc:"ID of the machine's unapproved task, which the new task replaces"`
 	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash that identifies the plan. Send it back to approve the plan. Omitted if the machine has a problem or must netboot first"`

@@ -31,6 +31,7 @@ type Profile struct {
 	Text      string              `json:"text"`
 	BuiltIn   bool                `json:"built_in" doc:"Whether the profile is built in. Built-in profiles exist on every node and cannot be removed"`
 	Erases    bool                `json:"erases"`
+	Reports   bool                `json:"reports,omitempty" doc:"Whether its templates have the installed OS report its first boot"`
 	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"Kernel file. File digests grant download access, so they are only returned to operators, for a single profile"`
 	Initrds   []fleet.ProfileFile `json:"initrds,omitempty"`
 	Args      string              `json:"args,omitempty" doc:"Command line template. Only returned to operators, for a single profile"`

@@ -91,6 +91,7 @@ type Task struct {
 	OSType        string              `json:"os_type"`
 	OSVersion     string              `json:"os_version"`
 	Image         string              `json:"image" doc:"Name of the image"`
+	Profile       string              `json:"profile,omitempty" doc:"Boot profile whose installer writes the OS. The image field is then the word profile and this name"`
 	Erase         wire.EraseMethod    `json:"erase,omitempty" doc:"Erase method, for an erase-only task"`
 	EraseDisks    []string            `json:"erase_disks,omitempty" doc:"Disks selected for erasing. Omitted if all disks are selected"`
 	EraseCommand  wire.EraseCommand   `json:"erase_command,omitempty" doc:"Erase command selected for the disks, if any"`
