@@ -105,6 +105,7 @@ type listTask struct {
 	TargetMAC     string           `json:"target_mac"`
 	RegionID      string           `json:"region_id"`
 	Image         string           `json:"image"`
+	Profile       string           `json:"profile,omitempty"`
 	Erase         wire.EraseMethod `json:"erase,omitempty"`
 	Status        wire.Status      `json:"status"`
 	Phase         types.Phase      `json:"phase"`
@@ -228,7 +229,7 @@ func TaskForList(t types.Task) *listTask {
 	out := &listTask{
 		ID: t.ID, MachineID: t.MachineID, BatchID: t.BatchID, TargetMAC: t.TargetMAC, RegionID: t.RegionID, Image: t.Image, Erase: t.Erase,
 		Status: t.Status, Phase: t.Phase, PhaseText: t.PhaseText, Actions: append([]string{}, t.Actions...),
-		Progress: ProgressForList(t.Progress), Stall: t.Stall, Detail: t.Detail, Problems: t.Problems,
+		Profile: t.Profile, Progress: ProgressForList(t.Progress), Stall: t.Stall, Detail: t.Detail, Problems: t.Problems,
 		CreatedAt: toSecond(t.CreatedAt), UpdatedAt: t.UpdatedAt.Truncate(time.Millisecond),
 	}
 	out.Network.Hostname = t.NetworkConfig.Hostname
