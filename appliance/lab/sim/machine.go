@@ -53,11 +53,15 @@ type machine struct {
 	pxeOff  atomic.Bool // in its BIOS settings
 	hung    atomic.Bool
 
+	installerStarts int
+
 	mu       sync.Mutex
 	at       string // the step it is at
 	approved time.Time
 	plan     wire.Plan // that was installed
 	homes    []string  // where an installed system says that it is up
+
+	byInstaller *installerOS // in place of homes, if an installer wrote the OS
 }
 
 func (r *run) newMachine(i int) *machine {
@@ -143,6 +147,9 @@ func (m *machine) boot(ctx context.Context, netboot bool) error {
 	}
 	switch res.Outcome {
 	case pxeclient.Kernel:
+		if strings.Contains(res.Script, "LPMOS: booting profile") {
+			return m.runProfile(ctx, res.Script)
+		}
 		return m.agent(ctx, res.Cmdline)
 	case pxeclient.Disk:
 		return m.disk(ctx, res.Script)
@@ -357,7 +364,7 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	m.enter("install")
 	m.mu.Lock()
 	m.homes = append([]string{grant.PhoneHome}, grant.PhoneAlso...)
-	m.plan = grant.Plan
+	m.plan, m.byInstaller = grant.Plan, nil
 	m.hostKey = newHostKey()
 	if m.r.Approve == nil || !m.install || m.cameUp { // a person has approved
 		m.approved = time.Now()
@@ -399,7 +406,7 @@ func (m *machine) erase(ctx context.Context, grant wire.Grant, allowed func() er
 		defer m.mu.Unlock()
 		for _, d := range grant.Plan.Disks() {
 			if d.DiskID == m.plan.Erase.DiskID {
-				m.homes, m.cameUp = nil, false
+				m.homes, m.byInstaller, m.cameUp = nil, nil, false
 			}
 		}
 		return nil
@@ -409,5 +416,5 @@ func (m *machine) erase(ctx context.Context, grant wire.Grant, allowed func() er
 func (m *machine) hasSystem() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.homes) > 0
+	return len(m.homes) > 0 || m.byInstaller != nil
 }

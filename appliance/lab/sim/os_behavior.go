@@ -13,6 +13,7 @@ type OSBehavior struct {
 	Slow          time.Duration `json:"slow"` // how long the user data runs
 	Fail          bool          `json:"fail"`
 	Warn          bool          `json:"warn"`
+	Silent        bool          `json:"silent"` // it never reports
 	AddPartitions bool          `json:"add_partitions"`
 	FormatDisks   bool          `json:"format_disks"`
 	NewLease      time.Duration `json:"new_lease"` // the delay after the user data; 0 keeps the lease
@@ -20,7 +21,7 @@ type OSBehavior struct {
 }
 
 // OSBehaviorNames lists the words that ParseOSBehavior accepts.
-const OSBehaviorNames = "slow=DURATION, fail, warn, add-partitions, format-disks, new-lease=DELAY, hang=DELAY"
+const OSBehaviorNames = "slow=DURATION, fail, warn, silent, add-partitions, format-disks, new-lease=DELAY, hang=DELAY"
 
 // behaviorComment starts a line of user data that sets the behavior of one install.
 const behaviorComment = "# lpmos-sim:"
@@ -28,7 +29,8 @@ const behaviorComment = "# lpmos-sim:"
 // ParseOSBehavior reads a list such as "slow=45s,fail".
 func ParseOSBehavior(text string) (OSBehavior, error) {
 	var b OSBehavior
-	switches := map[string]*bool{"fail": &b.Fail, "warn": &b.Warn, "add-partitions": &b.AddPartitions, "format-disks": &b.FormatDisks}
+	switches := map[string]*bool{"fail": &b.Fail, "warn": &b.Warn, "silent": &b.Silent,
+		"add-partitions": &b.AddPartitions, "format-disks": &b.FormatDisks}
 	durations := map[string]*time.Duration{"slow": &b.Slow, "new-lease": &b.NewLease, "hang": &b.Hang}
 	for word := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
 		name, value, _ := strings.Cut(word, "=")

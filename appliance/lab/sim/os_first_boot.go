@@ -45,7 +45,7 @@ func cannotReport(plan wire.Plan) bool {
 
 // firstBoot simulates the user data and reports it. It fails only if the power is cut.
 func (m *machine) firstBoot(ctx context.Context, plan wire.Plan, b OSBehavior, homes []string) error {
-	if cannotReport(plan) {
+	if cannotReport(plan) || b.Silent {
 		return nil
 	}
 	form := url.Values{"hostname": {plan.FirstBoot.Hostname}}

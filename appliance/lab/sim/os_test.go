@@ -69,6 +69,7 @@ func TestTheSimulatedOSReportsItsUserData(t *testing.T) {
 		{"", "# lpmos-sim: slow=2m", "/up/started KEY"},
 		{"", "# lpmos-sim: slow=1s, fail", "/up/started KEY, /up KEY failed"},
 		{"", "# lpmos-sim: typo", "/up/started KEY, /up KEY failed"},
+		{"", "# lpmos-sim: silent", ""},
 		{wire.ConfigCoreOS, "", "/up KEY"},
 		{wire.ConfigTalos, "", "/up"},
 	} {

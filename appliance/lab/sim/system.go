@@ -16,9 +16,9 @@ import (
 // disk boots the machine's own disk. At its first start, the installed system reports that it is up.
 func (m *machine) disk(ctx context.Context, script string) error {
 	m.mu.Lock()
-	homes, plan := m.homes, m.plan
+	homes, plan, byInstaller := m.homes, m.plan, m.byInstaller
 	m.mu.Unlock()
-	if len(homes) == 0 {
+	if len(homes) == 0 && byInstaller == nil {
 		return fmt.Errorf("the node requested a local boot, but the disk is empty: %s", said(script))
 	}
 	m.enter("local boot")
@@ -28,6 +28,10 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	}
 	m.card.ether.runningOS.Store(m.card, nil)
 	defer m.card.ether.runningOS.Delete(m.card)
+	if byInstaller != nil {
+		m.runInstallerOS(ctx, byInstaller, lease)
+		return nil
+	}
 	if plan.Storage != nil && !m.cameUp {
 		err := m.hw.makeDataMirrors(plan)
 		if err != nil {
