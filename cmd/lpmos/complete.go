@@ -42,6 +42,10 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	installable := images.and(systems)
 	presets := namesAt(node, (*client.Client).Presets, func(p types.Preset) string { return p.Name })
 	profiles := namesAt(node, (*client.Client).Profiles, func(p types.Profile) string { return p.Name })
+	installers := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Profile, error) {
+		all, err := c.Profiles(ctx)
+		return slices.DeleteFunc(all, func(p types.Profile) bool { return !p.Erases }), err
+	}, func(p types.Profile) string { return p.Name })
 	users := namesAt(node, (*client.Client).Users, func(u types.User) string { return u.Name })
 	pools := namesAt(node, (*client.Client).Pools, func(p types.MachinePool) string { return p.Name })
 	networks := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Subnet, error) {
@@ -54,7 +58,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	// group applies only there.
 	values := map[string]candidates{
 		"MACHINE": machines, "USER@MACHINE": machines, "MACHINE|BATCH|TASK": batchesAndMachines, "WARNING": oneOf(machinecmd.WarningKinds...), "--machine": machines,
-		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batchesAndMachines, "--batch": batches,
+		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "--profile": installers, "BATCH": batchesAndMachines, "--batch": batches,
 		"image NAME": images, "--image": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,

@@ -26,7 +26,7 @@ const (
 	networkFlagsNote = "For static IPs, bonds and VLANs, see 'lpmos preset add --help'."
 	configFlagsNote  = "The node's settings are read from the file in --config."
 
-	everydayInstallFlags = "select preset dry-run erase-data restart confirm wait image ssh-keys user-data disk json help "
+	everydayInstallFlags = "select preset dry-run erase-data restart confirm wait image profile ssh-keys user-data disk json help "
 )
 
 var briefPages = map[string]briefPage{

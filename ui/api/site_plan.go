@@ -81,8 +81,8 @@ func (p *sitePlan) make() error {
 		return p.refusal()
 	}
 	p.putImages()
-	p.putPresets()
 	p.putProfiles()
+	p.putPresets()
 	p.putBMCNetworks()
 	p.emptyPools()
 	p.putMachines()
@@ -94,8 +94,8 @@ func (p *sitePlan) make() error {
 	p.putWebhooks()
 
 	p.pruneExpectations()
-	p.pruneProfiles()
 	p.prunePresets()
+	p.pruneProfiles()
 	p.pruneImages()
 	if p.isAdmin() {
 		p.pruneBMCNetworks()

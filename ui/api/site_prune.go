@@ -120,6 +120,23 @@ func (p *sitePlan) useOfImage(name string) string {
 	return "the image is needed to reinstall " + users + "; assign a preset with a different image, or run lpmos image delete " + name
 }
 
+func (p *sitePlan) useOfProfile(name string) string {
+	st := p.trial.state
+	for _, preset := range st.Presets() {
+		if preset.Profile == name {
+			return "preset " + preset.Name + " uses this profile"
+		}
+	}
+	users := p.machinesThat(func(m *fleet.Machine) bool {
+		task := st.Task(m.TaskID)
+		return st.ReinstallSettings(m).Profile == name || (task != nil && task.Open() && task.Spec.Profile == name)
+	})
+	if users == "" {
+		return ""
+	}
+	return "the profile is needed to install or reinstall " + users + "; assign a preset without it, or run lpmos profile remove " + name
+}
+
 func (p *sitePlan) useOfExpectation(name string) string {
 	only := p.server.parseExpectations([]*fleet.Expectation{p.before.Expectation(name)})
 	barred := p.machinesThat(func(m *fleet.Machine) bool {

@@ -87,6 +87,12 @@ func (Image) Safeguards() safeguards[Image] {
 func (Preset) Safeguards() safeguards[Preset] {
 	return safeguards[Preset]{
 		"disk": func(was, _ *Preset) string { return otherDisk(was.Disk) },
+		"profile": func(_, is *Preset) string {
+			return when(is.Profile != "", "installs run the installer of profile "+is.Profile+", which LPMOS cannot restrict to the approved disks")
+		},
+		"also_disks": func(was, is *Preset) string {
+			return when(!hasAll(was.AlsoDisks, is.AlsoDisks), "installs erase additional disks")
+		},
 		"erase_others": func(was, is *Preset) string {
 			if was.EraseOthers == "" {
 				return "installs also erase the machine's other disks"

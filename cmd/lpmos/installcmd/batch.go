@@ -201,6 +201,11 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 			timedOut = append(timedOut, m)
 		}
 	}
+	for _, m := range b.Machines {
+		if isSilentInstaller(m) {
+			bad = append(bad, m)
+		}
+	}
 	for _, m := range itemsIn(b, "erased") {
 		if m.Incomplete {
 			bad = append(bad, m)

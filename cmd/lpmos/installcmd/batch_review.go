@@ -250,6 +250,11 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		r.ssh.amend(&review)
 	}
 	review = r.withLockoutsLeftOut(review)
+	for _, m := range review.Machines {
+		if r.wait && m.NoReport && r.whyNot(m) == "" {
+			return errCannotWait(m.Profile)
+		}
+	}
 	ch := r.choose(review)
 	if r.dryRun {
 		result := struct {

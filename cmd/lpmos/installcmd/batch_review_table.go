@@ -36,7 +36,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		r.showErase(w, review)
 		return
 	}
-	cli.Row(w, "image", review.Image)
+	showImage(w, review.Image)
 	cli.OptionalRows(w, "preset", review.Preset)
 	cli.OptionalRows(w, "roll", review.RollText)
 	showReviewSettings(w, review, r.showUserData)

@@ -22,7 +22,10 @@ import (
 // needsPerson reports whether nothing more happens in a batch until someone approves or sees to a BMC.
 func needsPerson(b types.Batch) bool {
 	busy := func(m types.BatchItem) bool { // a written system has a reason once it is no longer expected
-		return m.State == "running" || m.State == "written" && m.Reason == ""
+		return (m.State == "running" && !isSilentInstaller(m)) || (m.State == "written" && m.Reason == "")
+	}
+	if b.Roll != nil && slices.ContainsFunc(b.Machines, isSilentInstaller) { // the other machines wait for it
+		return true
 	}
 	rollsOn := b.Roll != nil && b.State == "running" // even between two rounds
 	return !rollsOn && !slices.ContainsFunc(b.Machines, busy)
@@ -83,6 +86,7 @@ func pollBatch(ctx context.Context, c *client.Client, id string) (types.Batch, [
 		return b, nil, err
 	}
 	machines, err := c.SelectMachines(ctx, "batch="+id)
+	markSilentInstallers(&b, machines)
 	return b, machines, err
 }
 

@@ -134,7 +134,7 @@ func work(image string, erase wire.EraseMethod) string {
 // showWork shows the image of a task or batch, or the method and disks of one that only erases.
 func showWork(w io.Writer, image string, erase wire.EraseMethod, disks []string) {
 	if erase == "" {
-		cli.Row(w, "image", image)
+		showImage(w, image)
 		return
 	}
 	cli.Row(w, "erase", "method "+string(erase))

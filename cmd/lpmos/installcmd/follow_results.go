@@ -24,7 +24,7 @@ func (f *follower) updateResults(ctx context.Context) error {
 		if !a.isOpen {
 			continue
 		}
-		b, err := f.nodes.Asked().Batch(ctx, a.BatchID)
+		b, _, err := pollBatch(ctx, f.nodes.Asked(), a.BatchID)
 		switch {
 		case client.StatusOf(err) == http.StatusNotFound:
 			f.takeResultFromMachine(ctx, a)
@@ -44,7 +44,7 @@ func (f *follower) takeResult(a *arrival, b types.Batch) {
 	a.isBusy = !f.deadlines.endsWait(f.cmd, b, needsPerson)
 	a.isOpen = b.State != "done" || a.isBusy
 	didNotBoot := item.State == "written" && !a.isOpen && !item.NoReport
-	if didNotBoot || item.Incomplete {
+	if didNotBoot || item.Incomplete || isSilentInstaller(item) {
 		item.State = "failed"
 	}
 	f.record(a, item.State, item.Reason)

@@ -68,6 +68,15 @@ func followArrivals(cmd *cobra.Command, node *cli.Node, c *client.Client, flags 
 	if flags.overCap && !review.Second.MayLift {
 		return &cli.ConflictError{Err: errors.New("--over-cap requires an admin, and a policy that does not always require two approvers; nothing was changed")}
 	}
+	if name := profileIn(review.Image); name != "" && flags.wait { // the review may have no machines yet
+		profile, err := c.Profile(ctx, name)
+		if err != nil {
+			return err
+		}
+		if !profile.Reports {
+			return errCannotWait(name)
+		}
+	}
 	protected, err := c.SelectMachines(ctx, req.Select+" is:protected -state=installed")
 	if err != nil {
 		return err
@@ -108,7 +117,7 @@ func (f *follower) showStart(w io.Writer, review types.Review, protected []types
 		cli.Row(w, "method", review.Erase)
 		cli.OptionalRows(w, "only", strings.Join(f.request.Settings.EraseDisks, ", "))
 	} else {
-		cli.Row(w, "image", review.Image)
+		showImage(w, review.Image)
 		cli.OptionalRows(w, "preset", review.Preset)
 		showReviewSettings(w, review, f.flags.showUserData)
 	}

@@ -24,6 +24,7 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 			"Settings come from the preset. --user-data, --network and --route add to the preset's, unless --without names them. " +
 			"Other flags override the preset.\n\n" +
 			"If the image is in the image catalog but not yet imported, it is downloaded first.\n\n" +
+			profileHelp + "\n\n" +
 			diskRulesHelp + "\n\n" +
 			followHelp + "\n\n" +
 			batchExitHelp + "\n\n" +
@@ -35,6 +36,8 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   # Erase and install a server over SSH, without a node
   lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
     --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
+  # Run the installer of a boot profile, with each machine's static IP
+  lpmos install --select role=pve --profile pve --static --wait
   # Install the next 12 blank PCs that PXE boot
   lpmos install --select state=discovered --follow 12 --names 'pc-{01..12}' --wait
   # Skip the prompt if exactly two disks will be erased
@@ -85,6 +88,9 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	var relay relayFlags
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkMethodArgument(cmd, args); err != nil {
+			return err
+		}
+		if err := refuseImageFlags(cmd, settings.given.Profile); err != nil {
 			return err
 		}
 		if err := relay.check(cmd); err != nil {
@@ -170,6 +176,11 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			}
 			review, err = planWithReadings(cmd.Context(), c, req)
 		}
+		for _, row := range review.Machines { // a preset or an earlier install can name a profile too
+			if err := refuseImageFlags(cmd, row.Profile); err != nil {
+				return err
+			}
+		}
 		review, wouldPrepare, err = prepare.provide(&req, review, err)
 		if wouldPrepare {
 			return err
@@ -236,7 +247,12 @@ func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.Allocation
 	settings.addWithoutAlone(cmd)
 	settings.addSkipClear(cmd)
 	allowLockoutFlag(cmd, &install.AllowLockout)
+	cmd.Flag("profile").Hidden = true
+	cmd.Flag("also-disk").Hidden = true
 	return func(c *client.Client) (*types.AllocationInstall, error) {
+		if cmd.Flags().Changed("profile") || cmd.Flags().Changed("also-disk") {
+			return nil, &cli.UsageError{Err: errors.New("an allocation installs only images, not boot profiles; use --image")}
+		}
 		without, err := settings.switchedOff(cmd)
 		if err != nil {
 			return nil, err
@@ -290,6 +306,7 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (
 		return nil, err
 	}
 	req.Settings.Image = cmd.Flag("image").Value.String() // their own may be gone
+	req.Settings.Profile = cmd.Flag("profile").Value.String()
 	review, err := c.PlanBatch(cmd.Context(), req)
 	if err != nil || len(review.Settings) == 0 {
 		return nil, err

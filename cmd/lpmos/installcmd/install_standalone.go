@@ -43,6 +43,8 @@ func checkStandaloneFlags(cmd *cobra.Command, args []string) error {
 	}
 	relay, _ := flags.GetBool("relay")
 	switch {
+	case flags.Changed("profile"):
+		return errors.New("--profile cannot be combined with --standalone, because an installer boots from a node over the network; use --image")
 	case !flags.Changed("ssh"):
 		return errors.New("--standalone requires --ssh [USER@]HOST to specify the target server")
 	case len(args) > 1:

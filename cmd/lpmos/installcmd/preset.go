@@ -34,7 +34,8 @@ func PresetCommand(node *cli.Node) *cobra.Command {
 		Long: "Changes only the settings you specify. An empty value, as in --user-data '',\n" +
 			"clears a setting. Use --mirror=false or --fast-boot=false to disable those features.\n\n" +
 			"Lists are replaced, not appended to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
-			"additional networks, and --data all data disks. --network-config replaces all network settings.",
+			"additional networks, and --data all data disks. --network-config replaces all network settings.\n" +
+			"--image and --profile replace each other.",
 		Example: "  lpmos preset set web --image debian-13\n" +
 			"  # Make it the default preset\n" +
 			"  lpmos preset set web --default"})
@@ -102,7 +103,7 @@ func listPresets(w io.Writer, all []types.Preset) {
 			sets = append(sets, view.DataText(d))
 		}
 		network := view.NetworkText(p.Settings)
-		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		cells := []any{p.Name, cli.YesOrNo(p.Default), imageOf(p.Settings), p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
 		cli.Row(w, cells[:len(names)]...)
 	}
 }
@@ -110,11 +111,14 @@ func listPresets(w io.Writer, all []types.Preset) {
 func showPreset(w io.Writer, p types.Preset) {
 	cli.Row(w, "preset", p.Name)
 	cli.Row(w, "default", cli.YesOrNo(p.Default))
-	cli.Row(w, "image", p.Image)
+	showImage(w, imageOf(p.Settings))
 	cli.Row(w, "disk", cmp.Or(p.Disk, "chosen automatically"))
+	cli.OptionalRows(w, "also disks", strings.Join(p.AlsoDisks, ", "))
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
-	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
+	if p.Profile == "" || p.KeepRoot {
+		cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
+	}
 	showFastBootSetting(w, p.FastBoot)
 	cli.Row(w, "hostnames", cmp.Or(p.Names, "same as the machine names"))
 	noKeys := "inherited from the default preset"

@@ -42,6 +42,8 @@ type settingsFlags struct {
 func (s *settingsFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
+	f.StringVar(&s.given.Profile, "profile", "", "`name` of the boot profile whose installer writes the OS, instead of an image")
+	f.StringArrayVar(&s.given.AlsoDisks, "also-disk", nil, "serial number, WWN or path of an additional `disk` for the profile's installer; may be repeated")
 	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos help --all install for the syntax")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
@@ -51,8 +53,8 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "boot the new OS with kexec (skips POST); the review lists machines that do not support this")
 	s.files.add(cmd)
 	s.network.add(cmd)
-	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "names", "ssh-keys", "user-data", "fast-boot")
-	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-root-size", "erase-others")
+	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "profile", "names", "ssh-keys", "user-data", "fast-boot")
+	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "disk", "also-disk", "mirror", "data", "old-data", "keep-root-size", "erase-others")
 	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, "network-config")
 	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, networkFormFlags...)
 }
@@ -68,7 +70,9 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 		s.fromFiles = &read
 	}
 	read := s.fromFiles
-	setIfGiven(cmd, "image", &to.Image, s.given.Image)
+	if err := s.applyImageOrProfile(cmd, to); err != nil {
+		return err
+	}
 	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
 	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
 	if err := s.applyEraseOthers(cmd, to); err != nil {
@@ -114,7 +118,7 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 // overrides returns the settings that the flags give. The network flags change base, which may be nil.
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
-	for _, name := range []string{"image", "disk", "names", "ssh-keys", "user-data", "network-config"} {
+	for _, name := range []string{"image", "profile", "also-disk", "disk", "names", "ssh-keys", "user-data", "network-config"} {
 		if f := cmd.Flag(name); f.Changed && isEmptyValue(f) {
 			return set, errEmptyFlag(name)
 		}

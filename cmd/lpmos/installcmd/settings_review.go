@@ -98,7 +98,7 @@ func showReviewSettings(w io.Writer, review types.Review, whole bool) {
 			}
 			cli.Row(w, " ")
 			cli.Row(w, "FOR", strings.Join(names, ", "))
-			cli.Row(w, "image", s.Image)
+			showImage(w, s.Image)
 		}
 		if s.Preset != review.Preset {
 			cli.OptionalRows(w, "preset", s.Preset)

@@ -41,8 +41,8 @@ func settingOf(flag string) string { return strings.ReplaceAll(strings.TrimSpace
 // switchedOff returns the settings that --without names, and those whose own flag says no.
 func (s *settingsFlags) switchedOff(cmd *cobra.Command) (names []string, err error) {
 	for _, flag := range s.without {
-		if flag == "route" { // as its flag is spelled
-			flag = settings.Routes
+		if flag == "route" || flag == "also-disk" { // as their flags are spelled
+			flag += "s"
 		}
 		if !slices.Contains(settings.Omittable(), settingOf(flag)) {
 			return nil, &cli.UsageError{Err: fmt.Errorf("--without accepts %s, not %.40q", optionalFlags(), flag)}

@@ -79,7 +79,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 	cli.Row(w, "machine", cli.JoinWords(t.MachineName, t.TargetMAC))
 	showSettings(w, t.Settings, wholeUserData)
 	if p := t.Progress; p != nil {
-		if t.Erase == "" { // its status and its disks say it all
+		if t.Erase == "" && t.Profile == "" { // an erase has lines for its disks, and an installer reports no progress
 			cli.Row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
 		}
 		cli.OptionalRows(w, "sources", sources(p.Details))
@@ -137,7 +137,7 @@ func taskCreate(node *cli.Node) *cobra.Command {
 	var settings settingsFlags
 	var whole bool
 	net := fleet.NetworkConfig{}
-	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Create an install task for later approval", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--profile NAME|--preset NAME", Short: "Create an install task for later approval", Args: cobra.NoArgs,
 		Long: "Creates an install task for one machine. Approve it with lpmos task approve. To do both in one step, " +
 			"or for multiple machines, use lpmos install.\n\n" +
 			diskRulesHelp + "\n\n" +
@@ -151,8 +151,8 @@ func taskCreate(node *cli.Node) *cobra.Command {
 			if req.TargetMAC == "" && req.MachineID == "" {
 				return &cli.UsageError{Err: errors.New("specify a machine with --mac or --machine")}
 			}
-			if settings.given.Image == "" && req.Preset == "" {
-				return &cli.UsageError{Err: errors.New("specify --preset or --image, for example --image debian-13")}
+			if settings.given.Image == "" && settings.given.Profile == "" && req.Preset == "" {
+				return &cli.UsageError{Err: errors.New("specify --preset, --profile or --image, for example --image debian-13")}
 			}
 			req.Without, err = settings.switchedOff(cmd)
 			if err != nil {

@@ -1,0 +1,104 @@
+package installcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const profileHelp = "With --profile, the installer of a boot profile writes the OS instead. A setting that the profile cannot pass to its " +
+	"installer is refused. --wait fails if the installer stays silent, but does not cancel its task."
+
+// applyImageOrProfile lets each of the two flags replace the other's setting.
+func (s *settingsFlags) applyImageOrProfile(cmd *cobra.Command, to *fleet.Settings) error {
+	switch {
+	case s.given.Image != "" && s.given.Profile != "":
+		return &cli.UsageError{Err: errors.New("--image cannot be combined with --profile, whose installer writes the OS")}
+	case s.given.Image != "":
+		to.Profile = ""
+		to.AlsoDisks = nil
+	case s.given.Profile != "":
+		to.Image = ""
+	}
+	setIfGiven(cmd, "image", &to.Image, s.given.Image)
+	setIfGiven(cmd, "profile", &to.Profile, s.given.Profile)
+	disks := slices.DeleteFunc(slices.Clone(s.given.AlsoDisks), func(disk string) bool { return disk == "" })
+	setIfGiven(cmd, "also-disk", &to.AlsoDisks, disks)
+	return nil
+}
+
+// refuseImageFlags refuses the flags that need an image, unless profile is empty.
+func refuseImageFlags(cmd *cobra.Command, profile string) error {
+	switch {
+	case profile == "":
+	case cmd.Flags().Changed("ssh"):
+		return &cli.UsageError{Err: fmt.Errorf("--ssh cannot install profile %s, because an installer boots from the network; "+
+			"use --restart instead of --ssh, or specify --image", profile)}
+	case isOn(cmd, "prepare"):
+		return &cli.UsageError{Err: fmt.Errorf("--prepare changes an image, but profile %s runs an installer; omit --prepare", profile)}
+	}
+	return nil
+}
+
+func errCannotWait(profile string) error {
+	return &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("--wait cannot tell whether the install succeeds, because profile %s does not report; nothing was changed", profile)},
+		Hint: "omit --wait, or have the installed OS send a POST request to {{up}}"}
+}
+
+// profilePrefix starts the image field of a review, batch or task that runs an installer.
+const profilePrefix = "profile "
+
+// imageOf describes settings in the same way.
+func imageOf(set fleet.Settings) string {
+	if set.Profile != "" {
+		return profilePrefix + set.Profile
+	}
+	return set.Image
+}
+
+// profileIn is empty if the image field names an image, or is a list.
+func profileIn(image string) string {
+	name, isProfile := strings.CutPrefix(image, profilePrefix)
+	if !isProfile || !plain.ValidName(name) {
+		return ""
+	}
+	return name
+}
+
+func showImage(w io.Writer, image string) {
+	if name := profileIn(image); name != "" {
+		cli.Row(w, "profile", name)
+		return
+	}
+	cli.Row(w, "image", image)
+}
+
+// silentInstaller is the ID of the stall, and the display state of its machine in a batch.
+const silentInstaller = "installer-silent"
+
+// markSilentInstallers marks the machines that are no longer worth waiting for. Their tasks stay open for hours,
+// because a slow installer can still report.
+func markSilentInstallers(b *types.Batch, machines []types.Machine) {
+	for _, m := range machines {
+		if m.Stall == nil || m.Stall.ID != silentInstaller {
+			continue
+		}
+		for i, item := range b.Machines {
+			if item.MachineID == m.ID && item.State == "running" {
+				b.Machines[i].DisplayState = silentInstaller
+				b.Machines[i].Reason = m.Stall.Text + "; its task stays open"
+			}
+		}
+	}
+}
+
+func isSilentInstaller(m types.BatchItem) bool { return m.DisplayState == silentInstaller }
