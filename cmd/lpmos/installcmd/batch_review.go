@@ -43,7 +43,7 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 	restartFlag(cmd, &r.restart)
 	confirm.ConfirmFlag(cmd, "disks to erase. Add 1 for each running machine with unknown disks that will be shut down")
 	f.BoolVar(&r.overCap, "over-cap", false, "approve without a second approver even if the policy's approval cap is exceeded (admins only)")
-	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done or needs attention")
+	f.BoolVar(&r.wait, "wait", false, "wait until the batch is done or needs attention")
 }
 
 // choice is what is approved of a review, and what is not.

@@ -12,7 +12,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const profileHelp = "With --profile, the installer of a boot profile writes the OS instead. A setting that the profile cannot pass to its " +
@@ -81,24 +80,3 @@ func showImage(w io.Writer, image string) {
 	}
 	cli.Row(w, "image", image)
 }
-
-// silentInstaller is the ID of the stall, and the display state of its machine in a batch.
-const silentInstaller = "installer-silent"
-
-// markSilentInstallers marks the machines that are no longer worth waiting for. Their tasks stay open for hours,
-// because a slow installer can still report.
-func markSilentInstallers(b *types.Batch, machines []types.Machine) {
-	for _, m := range machines {
-		if m.Stall == nil || m.Stall.ID != silentInstaller {
-			continue
-		}
-		for i, item := range b.Machines {
-			if item.MachineID == m.ID && item.State == "running" {
-				b.Machines[i].DisplayState = silentInstaller
-				b.Machines[i].Reason = m.Stall.Text + "; its task stays open"
-			}
-		}
-	}
-}
-
-func isSilentInstaller(m types.BatchItem) bool { return m.DisplayState == silentInstaller }

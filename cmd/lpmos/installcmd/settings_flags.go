@@ -42,7 +42,7 @@ type settingsFlags struct {
 func (s *settingsFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
-	f.StringVar(&s.given.Profile, "profile", "", "`name` of the boot profile whose installer writes the OS, instead of an image")
+	f.StringVar(&s.given.Profile, "profile", "", "`name` of a boot profile, to run its installer instead")
 	f.StringArrayVar(&s.given.AlsoDisks, "also-disk", nil, "serial number, WWN or path of an additional `disk` for the profile's installer; may be repeated")
 	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos help --all install for the syntax")
 	s.storage.add(cmd)
