@@ -30,24 +30,8 @@ func Variables() []string {
 	return names
 }
 
-// formatSets are the network formats that carry all settings only together.
-var formatSets = [][]string{{"debian-args", "debian-script"}, {"proxmox", "proxmox-script"}}
-
-// CheckTogether returns an error if a profile with exactly these network formats would drop some settings.
-func CheckTogether(formats []string) error {
-	for _, set := range formatSets {
-		if slices.Contains(formats, set[0]) != slices.Contains(formats, set[1]) {
-			return fmt.Errorf("{{network:%s}} and {{network:%s}} each carry a part of the settings; use both", set[0], set[1])
-		}
-	}
-	if slices.Contains(formats, "proxmox-fqdn") && !slices.Contains(formats, "proxmox") {
-		return fmt.Errorf("{{network:proxmox-fqdn}} carries only the hostname; use {{network:proxmox}} too")
-	}
-	return nil
-}
-
 // NeedsStatic reports whether the format's installer would write its DHCP lease as a static address.
-func NeedsStatic(format string) bool { return strings.HasPrefix(format, "proxmox") }
+func NeedsStatic(format string) bool { return format == "proxmox" }
 
 // The parts of a network that an installer may be unable to carry.
 const (

@@ -18,7 +18,8 @@ var (
 		`passwd/(root|user)-password(-crypted)?([ \t]+(password|string)[ \t]+|=)[^\s!*]`, // preseed
 		`\b(root[-_]password([-_]hashed)?|(plain_text_|hashed_)?passwd|password)["']?[ \t]*[:=][ \t]+["']?[^\s"'!*]`,
 		`\broot[-_]password([-_]hashed)?=["']?[^\s"'!*]`,
-		`<user_password>[^<!*]`, // AutoYaST
+		`^[ \t]*chpasswd:[^:]*(expire:[^:]*)?(list|users):`, // cloud-init
+		`<user_password>[^<!*]`,                             // AutoYaST
 	}, "|"))
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-var networkFormats = map[string]func(network) (string, error){
+var networkFormats = map[string]func(network) string{
 	"kickstart":      kickstart,
 	"netplan":        netplan,
 	"debian-args":    debianArgs,
@@ -37,9 +37,62 @@ func Network(format string, link wire.Link, hostname string) (string, error) {
 	if write == nil {
 		return "", Check("network:" + format)
 	}
-	n := network{Link: link, hostname: hostname}
-	if err := n.check(); err != nil {
+	// Linux allows 64 bytes, and Debian's installer one less.
+	if !plain.ValidFQDN(hostname) || len(hostname) > 63 {
+		return "", fmt.Errorf("an installer cannot set the hostname %s; use up to 63 letters, digits, dashes and dots",
+			plain.Quote(hostname))
+	}
+	n, err := networkOf(link)
+	if err != nil {
 		return "", err
+	}
+	n.hostname = hostname
+	return write(n), nil
+}
+
+// Covers returns an *Unsupported if templates with only these network formats would drop a setting of the link. That
+// happens if a user's file replaces one of two built-in templates that share the work.
+func Covers(formats []string, link wire.Link) error {
+	n, err := networkOf(link)
+	if err != nil {
+		return err
+	}
+	has := func(format string) bool { return slices.Contains(formats, format) }
+	if has("kickstart") || has("netplan") || has("debian-script") || (has("proxmox") && has("proxmox-script")) {
+		return nil
+	}
+	missing := "{{network:proxmox-script}}"
+	if has("debian-args") {
+		missing = "{{network:debian-script}}"
+	} else if !has("proxmox") {
+		missing = "{{network:proxmox}}"
+	}
+	var part string
+	switch {
+	case n.MTU != 0:
+		part = PartMTU
+	case len(n.Search) > 0:
+		part = PartSearch
+	case slices.ContainsFunc(n.others, wire.LinkRoute.IsDefault):
+		part = PartGateway
+	case len(n.others) > 0:
+		part = PartRoutes
+	case len(n.DNS) > 1 || (n.DHCP && len(n.DNS) > 0):
+		part = PartDNS
+	case n.DHCP:
+		return nil
+	case !has("debian-args") && (!has("proxmox") || n.gateway == "" || len(n.DNS) == 0):
+		part = PartAddress
+	default:
+		return nil
+	}
+	return &Unsupported{part, "its templates do not use " + missing}
+}
+
+func networkOf(link wire.Link) (network, error) {
+	n := network{Link: link}
+	if err := n.check(); err != nil {
+		return n, err
 	}
 	if !link.DHCP {
 		n.address = netip.MustParsePrefix(link.Addresses[0])
@@ -52,13 +105,11 @@ func Network(format string, link wire.Link, hostname string) (string, error) {
 			n.others = append(n.others, route)
 		}
 	}
-	return write(n)
+	return n, nil
 }
 
 func (n network) check() error {
 	switch {
-	case !plain.ValidFQDN(n.hostname):
-		return fmt.Errorf("%s is not a valid hostname", plain.Quote(n.hostname))
 	case n.MAC != "{{mac}}" && !plain.ValidMAC(n.MAC):
 		return fmt.Errorf("%s is not a valid MAC address", plain.Quote(n.MAC))
 	case n.DHCP && len(n.Addresses) > 0, !n.DHCP && (len(n.Addresses) != 1 || !isIPv4Prefix(n.Addresses[0])):
