@@ -116,7 +116,7 @@ func (p rescueProfiles) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	}
 	var out netboot.Profile
 	p.state().View(func(s *fleet.State) {
-		out, err = fillIn(s, s.Profile(boot.Profile), s.Machine(d.MachineID), m, node, token, nil)
+		out, err = fillIn(s, s.Profile(boot.Profile), s.Machine(d.MachineID), m, node, &fleet.NextBoot{Token: token})
 	})
 	return out, err
 }

@@ -42,7 +42,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		})
 	}
 	look()
-	if t != nil && t.Status == wire.StatusInstalling && t.Plan.Installs() {
+	if t != nil && t.Status == wire.StatusInstalling && t.Spec.NeedsImage() {
 		// The install may have finished while the peers were unreachable, so that only this node knows.
 		// DeferredFor may wait for the disk, so it is called outside View.
 		if end, kept := f.cluster.DeferredFor(t.ID); kept && end.Error == nil && end.Generation == t.Generation {

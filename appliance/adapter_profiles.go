@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
@@ -51,7 +50,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 			files = st.Profile(out.Name).AllFiles()
 		}
 		if err == nil && !d.BootRequest.EveryTime {
-			erasing = st.ErasingFiles(st.MachineByMAC(m.MAC).NextBoot)
+			erasing = st.ErasingFiles(pendingBoot(st, m.MAC))
 		}
 	})
 	if err != nil {
@@ -85,25 +84,38 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 		if err != nil {
 			return netboot.Profile{}, err
 		}
-		return fillIn(st, p, machine, m, node, token, nil)
+		return fillIn(st, p, machine, m, node, &fleet.NextBoot{Token: token})
 	}
-	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.BootRequest.ID {
+	boot := pendingBoot(st, m.MAC)
+	if boot == nil || boot.ID != d.BootRequest.ID {
 		return netboot.Profile{}, errors.New("the boot request is no longer active")
 	}
-	p := st.Profile(machine.NextBoot.Profile)
+	p := st.Profile(boot.Profile)
 	if p == nil {
-		return netboot.Profile{}, fmt.Errorf("boot profile %s not found", machine.NextBoot.Profile)
+		return netboot.Profile{}, fmt.Errorf("boot profile %s not found", boot.Profile)
 	}
-	return fillIn(st, p, machine, m, node, machine.NextBoot.Token, st.WithPaths(machine, machine.NextBoot.Disks()))
+	return fillIn(st, p, machine, m, node, boot)
+}
+
+func pendingBoot(st *fleet.State, mac string) *fleet.NextBoot {
+	m := st.MachineByMAC(mac)
+	if m == nil {
+		return nil
+	}
+	return m.PendingBoot(st.Task(m.TaskID))
 }
 
 // fillIn makes the profile's URLs and expands its templates for one boot.
-func fillIn(st *fleet.State, p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node netip.AddrPort, token string, disks []wire.PlanDisk) (netboot.Profile, error) {
+func fillIn(st *fleet.State, p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node netip.AddrPort, boot *fleet.NextBoot) (netboot.Profile, error) {
+	token, disks := boot.Token, st.WithPaths(machine, boot.Disks())
 	if m.GRUB && p.Kind == fleet.ProfileScript {
 		return netboot.Profile{}, fmt.Errorf("boot profile %s is an iPXE script, but the machine boots with GRUB", p.Name)
 	}
 	base := "http://" + node.String()
 	values := fleet.Values{Node: base, MAC: m.MAC, Addr: m.Addr.String(), Token: token}
+	if t := st.TaskByPhoneToken(token); t != nil {
+		values = values.WithPlan(t.Plan)
+	}
 	url := func(f *fleet.ProfileFile) string {
 		if f == nil {
 			return ""

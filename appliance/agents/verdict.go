@@ -49,10 +49,10 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 		o = orderTo(wire.VerdictReport, "unknown agent session")
 	case boot.Expired && t != nil && t.Undecided() && !t.InAdvance:
 		o = s.orderAfterExpiry(m, t, boot)
-	case t != nil && t.Open():
-		o = s.orderForTask(r, m, t, cluster)
 	case boot.Action == fleet.BootOnce:
 		o = s.orderForProfile(r, m, boot)
+	case t != nil && t.Open():
+		o = s.orderForTask(r, m, t, cluster)
 	case boot.Action == fleet.BootEveryTime:
 		o = orderTo(wire.VerdictReboot, "the machine uses boot profile "+boot.Every.Profile+" on every boot, "+boot.Reason)
 	case boot.Action == fleet.BootAgent && s.needsNewReport(m.NextBoot):
@@ -77,6 +77,8 @@ func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, 
 	}
 	continues := installing && t.InstallBootID == m.BootID
 	switch {
+	case t.InstallerRuns():
+		return waitFor(untilWoken, "task %s has already started its installer; cancel and retry it at %s", t.ID, s.dashboardURL())
 	case t.InAdvance || t.Restored: // no grant is signed from an old report
 		return orderTo(wire.VerdictReport, "task "+t.ID+" requires a fresh inventory")
 	case t.Status == wire.StatusApproved && t.WaitsForTurn:
@@ -119,6 +121,9 @@ func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task
 	if err := s.imageReady(r.Context(), t); err != nil {
 		return waitFor(imageAgain, "task %s is approved but cannot start yet (nothing was erased): %v", t.ID, err)
 	}
+	if t.Spec.Profile != "" {
+		return orderTo(wire.VerdictReport, "verifying the disks before profile "+t.Spec.Profile+" is allowed to erase them")
+	}
 	signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
 	if err != nil {
 		s.log.Error("failed to sign an install grant", "task", t.ID, "machine", m.Name, "err", err)
@@ -130,7 +135,7 @@ func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task
 }
 
 func (s *Server) orderForProfile(r *http.Request, m *fleet.Machine, boot fleet.BootDecision) order {
-	if err := s.profileReady(r.Context(), m); err != nil {
+	if err := s.profileReady(r.Context(), m, boot.Once); err != nil {
 		return waitFor(imageAgain, "boot profile %s is approved but cannot start yet (nothing was erased): %v", boot.Once.Profile, err)
 	}
 	return orderTo(wire.VerdictReboot, "the next boot uses boot profile "+boot.Once.Profile+", "+boot.Reason)

@@ -133,6 +133,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if err != nil {
 		return nil, nil, err
 	}
+	if b.OverSSH && spec.Profile != "" {
+		return nil, nil, invalid("profile", "profile %s needs a network boot, so it cannot be installed over SSH; omit --ssh, or use an image", spec.Profile)
+	}
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	t.OverSSH = b.OverSSH && s.level >= LevelPlans
 	attached := s.attach(t, m)
@@ -289,6 +292,9 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 		e := &batchEntry{BatchPlan: p, place: i}
 		entries = append(entries, e)
 		e.task, e.machine, e.err = s.Draft(b, p, c.At)
+		if e.err == nil {
+			e.err = CheckInstallerUse(e.task.Spec.Settings, c)
+		}
 		if e.err == nil && b.Roll != nil {
 			e.err = s.CheckRolls(s.machines[p.MachineID], e.task)
 		}

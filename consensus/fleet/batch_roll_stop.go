@@ -87,7 +87,7 @@ func (s *State) whyDown(m *Machine) StopCause {
 		return StopOff
 	case m.RunsAgent(), m.Unfinished, m.Erased != nil, m.Power.OwesStart(), r != nil && r.cuts():
 		return StopNoOS
-	case t != nil && t.Open() && m.Netboots > 0:
+	case t != nil && t.Open() && m.Netboots > 0, m.lacksOSAfterInstaller(t):
 		return StopNoOS
 	case !m.UnseenSince().IsZero():
 		return StopUnreachable

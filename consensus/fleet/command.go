@@ -119,6 +119,8 @@ type (
 		Approve    *Decision   `json:",omitempty"`
 		Restart    bool        `json:",omitempty"` // as in Consent
 		Power      PowerChange `json:",omitempty"` // as it was shown
+		// InAdvance plans it from the machine's last report, without allowing a reboot. It needs a profile.
+		InAdvance bool `json:",omitempty"`
 	}
 
 	// Decision says who approved which plan. With CheckSerial, ConfirmSerial is what the person typed to

@@ -29,6 +29,7 @@ var guards = []struct {
 	{LevelHosts, imageIsCurrent},
 	{LevelHosts, rolloutCanRestart},
 	{LevelHistory, recordedAddressesAreFree},
+	{LevelHistory, installerDisksAreIdentified},
 }
 
 func (s *State) checkGuards(a *candidate) error {

@@ -25,7 +25,7 @@ func (m *Machine) isRestartingFor(t *Task) bool {
 	hasSwitched := func(r *PowerRequest) bool { return r != nil && r.Netboot && r.Step > PowerCheck }
 	// After a restart that failed half-way, the machine is powered on again and may netboot all the same.
 	failedHalfWay := t.NotStarted && hasSwitched(m.Power.lastFailed())
-	return hasSwitched(m.Power.Request) || failedHalfWay || m.Netboots > 0 || t.OverSSH
+	return hasSwitched(m.Power.Request) || failedHalfWay || m.Netboots > 0 || t.OverSSH || t.LeavesForInstaller()
 }
 
 // wasRestartedFor reports whether the task's restart has finished. The netboot that followed is missing from the

@@ -14,11 +14,29 @@ func ImageContent(name, digest string) Content {
 }
 
 // ErasingFiles returns the files that a boot request needs, if it may erase a disk.
-func (s *State) ErasingFiles(next *NextBoot) (out []Content) {
+func (s *State) ErasingFiles(next *NextBoot) []Content {
 	if next == nil || !next.Erases {
 		return nil
 	}
-	p := s.Profile(next.Profile)
+	return s.filesOf(next.Profile)
+}
+
+// ContentsOf returns what a task needs from the image stores: its image, or the files of its profile.
+func (s *State) ContentsOf(t *Task) []Content {
+	img := s.images[t.Spec.Image]
+	switch {
+	case !t.Spec.NeedsImage():
+		return s.filesOf(t.Spec.Profile)
+	case t.Plan != nil:
+		return []Content{ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest)}
+	case img != nil:
+		return []Content{ImageContent(img.Name, img.Digest)}
+	}
+	return nil
+}
+
+func (s *State) filesOf(profile string) (out []Content) {
+	p := s.profiles[profile]
 	if p == nil {
 		return nil
 	}

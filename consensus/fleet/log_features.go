@@ -1,5 +1,7 @@
 package fleet
 
+import "slices"
+
 // CheckFeatures refuses a command that uses a feature above the cluster's level, and names the nodes
 // to upgrade. The older rules would call it a mistake of the user's. It is asked before a command is
 // proposed, and never by a rule.
@@ -9,6 +11,14 @@ func (s *State) CheckFeatures(b Body) error {
 	}
 	if network := settingsIn(b).Network; network != nil && (network.NoMTU || network.NoRoutes) {
 		if err := s.CheckLevel(LevelHistory, "use none for the MTU or the routes"); err != nil {
+			return err
+		}
+	}
+	if put, ok := b.(PutProfile); ok && slices.ContainsFunc(put.Profile.variableNames(), isInstallVariable) {
+		return s.CheckLevel(LevelHistory, "add a profile that takes the keys, user data or network of an install")
+	}
+	if set := settingsIn(b); set.Profile != "" || len(set.AlsoDisks) > 0 {
+		if err := s.CheckLevel(LevelHistory, "boot a profile that erases disks, or install with one"); err != nil {
 			return err
 		}
 	}

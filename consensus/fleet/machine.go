@@ -126,7 +126,8 @@ type Machine struct {
 	Hung *Model `json:"hung,omitempty"`
 	// Erased is set from the end of an erase that took its system until it holds data again.
 	Erased *Erased `json:"erased,omitempty"`
-	// KeptSpec is how it was installed, once that task has been deleted; see State.InstalledWith.
+	// KeptSpec is how it was installed, once that task has been deleted, or while an installer's OS has not reported.
+	// See State.InstalledWith.
 	KeptSpec *Spec `json:"kept_spec,omitempty"`
 	// Unfinished is set from the first destructive byte until the install, or an erase that takes
 	// the system, completes: the disk does not boot.
@@ -147,6 +148,8 @@ type Machine struct {
 	// WrittenBy names a profile that may have written to its disk since the last report, so the inventory's
 	// disk contents cannot be trusted.
 	WrittenBy string `json:"unseen,omitempty"`
+	// InstallerDisks were chosen for the OS of a task's profile. Unlike LastBoot, they outlast other boots and a cancel.
+	InstallerDisks []wire.DiskID `json:"installer_disks,omitempty"`
 	// NotBooted says why and when a one-time boot was cancelled.
 	NotBooted *Held `json:"not_booted,omitempty"`
 
@@ -180,6 +183,8 @@ type Installed struct {
 	Hostname string      `json:"hostname,omitempty"`
 	At       time.Time   `json:"at"`
 	CameUp   time.Time   `json:"came_up,omitzero"` // when it reported the end of its first boot
+	// Profile is set if its installer wrote the OS. Image and Digest are then those of the plan.
+	Profile string `json:"profile,omitempty"`
 	// FirstBoot is nil until the OS reports on its user data.
 	FirstBoot *FirstBootStatus `json:"first_boot,omitempty"`
 	// HostKeys are the SSH host keys that it reported, each as its type and its base64. Until a relayed install

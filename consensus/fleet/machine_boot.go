@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // BootAction is what a machine that netboots is told to do.
@@ -67,7 +68,12 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.LocalDrive, d.OtherDrives = drives[0], drives[1:]
 	}
 	expired := m.approvalExpired(t, now) && m.MayHaveOS()
+	installer := BootOfTask(t)
 	switch {
+	case t.InstallerRuns() && !m.asked(now):
+		d.Action, d.Reason = BootLocal, "task "+t.ID+" has started the installer of profile "+t.Spec.Profile
+	case installer != nil && installer.Ready(now) && !expired:
+		d.Action, d.Reason, d.Once = BootOnce, "for task "+t.ID, installer
 	case t != nil && !t.WaitsForTurn && !expired:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
 	case m.asked(now) && !m.NextBoot.Ready(now):
@@ -154,7 +160,15 @@ func (m *Machine) bootTokens() (out []string) {
 // localDrive guesses the BIOS number of the installed disk: firmware counts the
 // fixed disks in the order the kernel finds them far more often than not.
 func localDrive(m *Machine) int {
-	if m.Installed == nil || m.Inventory == nil {
+	var disk wire.DiskID
+	switch {
+	case m.Inventory == nil:
+		return 0
+	case m.Installed != nil:
+		disk = m.Installed.Disk
+	case len(m.InstallerDisks) > 0:
+		disk = m.InstallerDisks[0]
+	default:
 		return 0
 	}
 	n := 0
@@ -162,7 +176,7 @@ func localDrive(m *Machine) int {
 		if d.Removable {
 			continue
 		}
-		if d.ID() == m.Installed.Disk {
+		if d.ID() == disk {
 			return n
 		}
 		n++

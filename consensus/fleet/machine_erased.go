@@ -65,6 +65,7 @@ func (m *Machine) listErasedDisks(known []ErasedDisk) {
 // markErased records that the task has left the machine without a system.
 func (m *Machine) markErased(t *Task) {
 	m.Installed, m.KeptSpec, m.LastBoot = nil, nil, nil
+	m.InstallerDisks = nil
 	m.StorageKey, m.FastBootKey = "", ""
 	m.Unfinished, m.HalfErased, m.Begun = false, false, nil
 	m.Erased = &Erased{TaskID: t.ID, Method: t.Plan.Erasure.Method, At: t.FinishedAt, Disks: len(t.Plan.Disks()),

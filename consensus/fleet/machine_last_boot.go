@@ -22,6 +22,8 @@ type ProfileBoot struct {
 	MAC     string    `json:"mac"`
 	By      string    `json:"by"`
 	At      time.Time `json:"at"` // when its script was served
+	// TaskID is set if it is the installer of a task.
+	TaskID string `json:"task_id,omitempty"`
 
 	Disk      *wire.PlanDisk  `json:"disk,omitempty"` // that may be erased
 	AlsoDisks []wire.PlanDisk `json:"also_disks,omitempty"`
@@ -44,6 +46,9 @@ func (b *ProfileBoot) Disks() []wire.PlanDisk {
 // apply hands the request to the first caller. A second node, or a second attempt, is refused.
 func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	old := s.MachineByMAC(b.MAC)
+	if old != nil && s.tasks[old.TaskID].hasOpenInstaller() {
+		return b.startInstaller(s, old, c)
+	}
 	if old == nil || old.NextBoot == nil || old.NextBoot.ID != b.ID {
 		return nil, refuse(Conflict, "the boot request for MAC %s is no longer active", b.MAC)
 	}
@@ -75,34 +80,54 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 			return nil, refuse(Precondition, "the disks that profile %s would erase on machine %s do not match the approved plan: %v", n.Profile, old.Name, err)
 		}
 	}
-	m := *old
-	m.NextBoot = nil
-	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(b.MAC), By: n.By, At: c.At}
-	var disks []string
+	m := s.afterTake(old, n, p, b.MAC, c)
 	if n.Erases {
-		taken.Disk, taken.AlsoDisks, taken.PlanHash = new(n.Plan.Erase), n.Plan.AlsoErase, n.PlanHash
-		disks = n.Plan.DiskNames()
-		if s.level >= LevelHosts {
-			taken.Unchosen = max(0, len(disks)-p.ChosenDisks(n.AlsoDisks))
-		}
-		// From here on, only the installer knows what is on the disk.
-		m.Installed, m.Erased, m.Unfinished, m.Erasing = nil, nil, false, nil
-		m.KeptSpec, m.StorageKey, m.FastBootKey = nil, "", ""
-		m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
-		for _, disk := range n.Disks() {
-			s.setInventory(&m, withContents(withoutHostStorage(m.Inventory), disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()}))
-		}
-		s.keepBootEvidence(c, &m, n)
-		s.endEveryBootForInstall(&m, c)
+		s.keepBootEvidence(c, m, n)
+		s.endEveryBootForInstall(m, c)
 		m.TaskID = "" // what a task has put there is gone
 	}
-	m.LastBoot = taken
-	s.putMachine(&m, EventMachine)
+	s.putMachine(m, EventMachine)
 	if old.TaskID != m.TaskID {
 		s.settle(old.TaskID)
 	}
-	s.recordBoot(c, &m, n, "", audit.Fact{Kind: "boot.started", Args: audit.Args{"profile": n.Profile, "requester": n.By, "disks": disks}})
-	return &m, nil
+	s.recordTake(c, m, n)
+	return m, nil
+}
+
+// afterTake returns a copy of the machine, whose firmware has been given the profile of the request.
+func (s *State) afterTake(old *Machine, n *NextBoot, p *Profile, mac string, c Command) *Machine {
+	m := *old
+	m.NextBoot = nil
+	taken := &ProfileBoot{ID: n.ID, Profile: n.Profile, Digest: n.Digest, Erases: n.Erases, Token: n.Token, MAC: strings.ToLower(mac), By: n.By, At: c.At}
+	m.LastBoot = taken
+	if !n.Erases {
+		return &m
+	}
+	taken.Disk, taken.AlsoDisks, taken.PlanHash = new(n.Plan.Erase), n.Plan.AlsoErase, n.PlanHash
+	written := n.Disks()
+	if s.level >= LevelHosts {
+		taken.Unchosen = max(0, len(written)-p.ChosenDisks(n.AlsoDisks))
+	}
+	if s.level >= LevelHistory { // a data disk that the installer may have spared must not look like its OS
+		written = written[:len(written)-taken.Unchosen]
+		m.InstallerDisks = diskIDsOf(written)
+	}
+	// From here on, only the installer knows what is on the disk.
+	m.Installed, m.Erased, m.Unfinished, m.Erasing = nil, nil, false, nil
+	m.KeptSpec, m.StorageKey, m.FastBootKey = nil, "", ""
+	m.WrittenBy, m.AgentDone = p.Name, true // its firmware has asked, so its agent is gone
+	for _, disk := range written {
+		s.setInventory(&m, withContents(withoutHostStorage(m.Inventory), disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()}))
+	}
+	return &m
+}
+
+func (s *State) recordTake(c Command, m *Machine, n *NextBoot) {
+	var disks []string
+	if n.Erases {
+		disks = n.Plan.DiskNames()
+	}
+	s.recordBoot(c, m, n, "", audit.Fact{Kind: "boot.started", Args: audit.Args{"profile": n.Profile, "requester": n.By, "disks": disks}})
 }
 
 // another reports whether the firmware's UUID is another machine's. A missing UUID proves nothing,
@@ -115,9 +140,13 @@ func (b TakeBoot) another(ids IDs) bool {
 // cancelled; any other stays for the intended machine.
 func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
 	why := audit.Phrase{Kind: "other_uuid", Args: audit.Args{"seen": fmt.Sprintf("%.40s", b.UUIDs[0]), "mac": strings.ToLower(b.MAC), "uuid": m.IDs.UUID}}
-	if m.NextBoot.Erases {
+	t := s.tasks[m.TaskID]
+	if t.hasOpenInstaller() || m.NextBoot.Erases {
 		s.record(c, audit.Record{Machine: m.ID}, audit.Fact{Kind: "machine.alarm", Args: audit.Args{"machine": m.Name, "reason": why, "suspended": false}})
 		s.dropErasing(m, c, why)
+	}
+	if t.hasOpenInstaller() {
+		s.review(t, why, c)
 	}
 	return refuse(Conflict, "%s", s.wordPhrase(why))
 }
@@ -168,9 +197,20 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 	if p.Kind == ProfileRescue && name == RescueKeysFile {
 		return strings.Join(s.RescueKeys(m), "\n"), m, nil
 	}
+	values := Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}
+	if b.TaskID != "" {
+		t := s.TaskByPhoneToken(token)
+		if t == nil || t.Redacted || (!t.InstallerRuns() && !t.Silent) {
+			return "", m, refuse(NotFound, "machine %s can no longer download the answer files for profile %s because task %s has ended", m.Name, b.Profile, b.TaskID)
+		}
+		values = values.WithPlan(t.Plan)
+		if name == userDataFile {
+			return t.Plan.FirstBoot.UserData, m, nil
+		}
+	}
 	for _, a := range p.Answers {
 		if a.Name == name {
-			text, err = p.Expand(a.Text, m, Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}, s.WithPaths(m, b.Disks()))
+			text, err = p.Expand(a.Text, m, values, s.WithPaths(m, b.Disks()))
 			return text, m, err
 		}
 	}
@@ -236,6 +276,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	nameOf := ""
 	switch other := s.named(b.Hostname); {
 	case !boot.Erases || !plain.ValidHostname(b.Hostname):
+	case boot.TaskID != "" && s.hasOwnHostname(&m, b):
 	case other != nil && other.ID != m.ID: // a shared name could mislead an approver
 		nameOf = other.ID
 	default:

@@ -47,8 +47,8 @@ type (
 		Power     PowerChange `json:",omitempty"` // as it was shown
 	}
 
-	// CancelBoot cancels the request, and LapseBoot removes the one with that ID if it has expired. The
-	// result is a *Machine.
+	// CancelBoot cancels the request, and LapseBoot removes the one with that ID if it has expired, or fails
+	// the task whose installer is overdue. The result is a *Machine.
 	CancelBoot struct {
 		MachineID string
 		By        string
@@ -127,6 +127,9 @@ func (s *State) LapsedBoots(at time.Time) (out []LapseBoot) {
 	for _, m := range s.Machines() {
 		if n := m.NextBoot; n != nil && n.Lapsed(at) {
 			out = append(out, LapseBoot{MachineID: m.ID, ID: n.ID})
+		}
+		if t := s.tasks[m.TaskID]; t.installerIsOverdue(at) {
+			out = append(out, LapseBoot{MachineID: m.ID, ID: t.runID()})
 		}
 	}
 	return out
@@ -220,6 +223,7 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	switch t := s.tasks[m.TaskID]; {
 	case m.IDConflict != "":
 		return nil, m.CheckIdentity()
+	case t.InstallerRuns() && p.Kind == ProfileAgent: // its report fails the task, which can then be retried
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
 	case len(m.IDs.MACs) == 0:
@@ -287,6 +291,9 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 	switch {
 	case old == nil:
 		return nil, refuse(NotFound, "machine %s not found", b.MachineID)
+	case old.NextBoot == nil && s.tasks[old.TaskID].hasOpenInstaller():
+		s.cancel(s.tasks[old.TaskID].clone(), b.By, c)
+		return s.machines[old.ID], nil
 	case old.NextBoot == nil && old.installing(c.At):
 		m := *old
 		m.LastBoot = nil // and with it the secret of its answers and of its report
@@ -309,6 +316,9 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
 		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.expired", Args: audit.Args{"life": n.life(), "profile": n.Profile}})
+	}
+	if t := s.tasks[m.TaskID]; t.installerIsOverdue(c.At) && t.runID() == b.ID {
+		s.failInstaller(t, "the installed OS did not report within "+plain.Minutes(answerLife), c)
 	}
 	return m, nil
 }

@@ -66,6 +66,9 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if m.NextBoot != nil {
 		s.recordNewHash(c, m, &known.NextBoot.Consent, &m.NextBoot.Consent)
 	}
+	if t.InstallerRuns() {
+		t = s.failInstaller(t, "the machine booted the agent before the installed OS reported", c)
+	}
 	if m.NextBoot != nil && t != nil && t.Open() {
 		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.replaced", Args: audit.Args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
 	}

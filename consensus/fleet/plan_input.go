@@ -9,7 +9,7 @@ import (
 )
 
 // MakePlan works out what installing the image would erase and write, at the cluster's level.
-// img is nil for a spec that only erases.
+// img is nil for a spec that only erases, or names a profile.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 	p, err := s.makePlan(m, spec, img, nil)
 	return *finding.WordedPlan(&p), err
@@ -17,6 +17,11 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 
 // makePlan is MakePlan for a task whose plan somebody may have approved.
 func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
+	if spec.Profile != "" {
+		if err := s.CheckInstaller(spec.Profile); err != nil {
+			return wire.Plan{}, err
+		}
+	}
 	in := s.planInput(m, spec, img)
 	in.Approved = approved
 	return s.plan(in)
@@ -25,6 +30,10 @@ func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan)
 // planInput gathers what the planner knows. m and img may be nil.
 func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 	in := planning.Input{Settings: spec.Settings, Hostname: spec.Hostname, Image: img.ForPlanner(), Reinstall: spec.Reinstall}
+	if p := s.profiles[spec.Profile]; p != nil {
+		in.Image, in.Profile = &planning.Image{Name: p.planName(), Digest: p.Digest}, s.profileForPlanner(p, spec.AlsoDisks)
+		in.Profile.Variables = p.variableNames()
+	}
 	if m != nil {
 		in.Machine, in.Advice = m.ForPlanner(), s.adviceOn(m)
 	}
@@ -57,7 +66,8 @@ func (m *Machine) ForPlanner() *planning.Machine {
 		Address6: m.Address6, Gateway6: m.Gateway6, Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
 	p.Encrypted = IsEncrypted(m)
 	p.DisksUnseen = m.disksAreUnseen()
-	if m.LastBoot != nil && m.LastBoot.Disk != nil {
+	p.ProfileDisks = m.InstallerDisks
+	if p.ProfileDisks == nil && m.LastBoot != nil && m.LastBoot.Disk != nil {
 		// A data disk that the installer has spared must not pass for the old OS.
 		disks := m.LastBoot.Disks()
 		for _, d := range disks[:max(1, len(disks)-m.LastBoot.Unchosen)] {

@@ -23,6 +23,13 @@ func (k keeper) Check(in planning.Input) error {
 }
 
 func (k keeper) Make(in planning.Input) (wire.Plan, error) {
+	if in.Settings.Profile != "" {
+		return k.planInstaller(in)
+	}
+	return k.makeOrKeep(in)
+}
+
+func (k keeper) makeOrKeep(in planning.Input) (wire.Plan, error) {
 	in.Settings = k.before.WithServedValues(in.Settings, in.Machine)
 	fresh, err := k.Planner.Make(in)
 	if in.Approved == nil || err == nil && fresh.Hash() == in.Approved.Hash() {

@@ -12,7 +12,7 @@ import (
 // It is nil unless it is needed, and the rules will accept it.
 func (k keeper) keepReviewedDisks(in planning.Input, fresh *wire.Plan, refused error) *wire.Plan {
 	s, old := k.before, k.before.machines[in.Machine.ID]
-	if s.level < LevelObserved || old == nil || in.Profile != nil || in.Settings.OnlyErases() {
+	if s.level < LevelObserved || old == nil || in.Settings.OnlyErases() {
 		return nil
 	}
 	t := s.OpenTask(old)

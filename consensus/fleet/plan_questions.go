@@ -16,7 +16,7 @@ type asksForPlans interface {
 func (b CreateTask) askForPlans(s *State, c Command) {
 	if s.CheckTask(b) == nil {
 		t := newTask(b, c.At)
-		s.attach(t, s.targetOf(t.TargetMAC, b.MachineID))
+		b.planInAdvance(s, t, s.attach(t, s.targetOf(t.TargetMAC, b.MachineID)))
 	}
 }
 
@@ -52,7 +52,7 @@ func (b CreateBatch) askForRow(s *State, p BatchPlan, c Command) {
 	}
 	spec, err := s.DraftSpec(b, p, m)
 	img := s.images[spec.ImageName()]
-	if err == nil && (img != nil || spec.OnlyErases()) {
+	if err == nil && (img != nil || !spec.NeedsImage()) {
 		_, _ = s.makePlan(m, spec, img, nil)
 	}
 }

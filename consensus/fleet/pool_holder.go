@@ -92,7 +92,7 @@ func (s *State) checkTaskUse(t *Task, c Command) error {
 		return nil // its rule says so
 	}
 	m := cmp.Or(s.targetOf(t.TargetMAC, t.MachineID), s.machines[t.MachineID])
-	if err := s.CheckUse(m, c); err != nil {
+	if err := cmp.Or(s.CheckUse(m, c), CheckInstallerUse(t.Spec.Settings, c)); err != nil {
 		return err
 	}
 	isOwn := t.Holder == nil && !m.isPooled() || t.Holder != nil && slices.ContainsFunc(s.HoldersOf(c), t.Holder.Is)
@@ -111,7 +111,7 @@ func (s *State) checkActor(c Command) error {
 	task := func(id string) error { return s.checkTaskUse(s.Task(id), c) }
 	switch b := c.Body.(type) {
 	case CreateTask:
-		return s.CheckUse(s.targetOf(b.TargetMAC, b.MachineID), c)
+		return cmp.Or(s.CheckUse(s.targetOf(b.TargetMAC, b.MachineID), c), CheckInstallerUse(b.Spec.Settings, c))
 	case DecideTask:
 		return task(b.TaskID)
 	case CancelTask:

@@ -57,6 +57,9 @@ func (s *State) beginReturn(old *Machine, c Command) {
 	by := cmp.Or(c.Actor, "pool "+old.Membership.Pool)
 	if t := s.OpenTask(old); t != nil {
 		s.cancel(t.clone(), by, c)
+		if t.InstallerRuns() {
+			old = s.machines[old.ID]
+		}
 	}
 	if old.NextBoot != nil {
 		old = s.dropBoot(old, c, by, audit.Fact{Kind: "boot.cancelled", Args: audit.Args{"profile": old.NextBoot.Profile}})

@@ -73,8 +73,11 @@ func (s *State) needOf(m *Machine) need {
 	if m.NextBoot != nil && consent == &m.NextBoot.Consent {
 		return need{NeedKey: NeedKey{id: m.NextBoot.ID}, allows: s.powerOfBoot(m.NextBoot).Change, expires: m.NextBoot.Expires}
 	}
-	n := need{NeedKey: NeedKey{id: fmt.Sprint(t.ID, "/", t.Generation)}, allows: ChangeNone}
+	n := need{NeedKey: NeedKey{id: t.runID()}, allows: ChangeNone}
 	power, expires := s.powerOfTask(t)
+	if t.LeavesForInstaller() { // the BMC sets the boot override while the agent reboots
+		n.expires = expires
+	}
 	if power == nil || t.OverSSH {
 		return n
 	}
@@ -141,7 +144,7 @@ func (s *State) followMachine(old *Machine, c Command) {
 			m.Power.noteNetboot(n, c.At)
 		}
 	case LeaveAgent:
-		agentLeft = m.NextBoot != nil
+		agentLeft = m.NextBoot != nil || s.tasks[m.TaskID].LeavesForInstaller()
 	case NotePower:
 		if s.level >= LevelDefaults && s.level < LevelHistory { // since then, only a reboot or a dismissal ends it
 			m.endMissedReboot(c.At)

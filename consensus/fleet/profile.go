@@ -286,6 +286,9 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		kind, file, _ := strings.Cut(name, ":")
 		switch {
 		case level >= LevelHosts && isRecordVariable(name):
+		case level >= LevelHistory && isInstallVariable(name) && !p.Erases:
+			return "", errors.New("the settings of an install are available only in profiles that erase disks")
+		case level >= LevelHistory && isInstallVariable(name):
 		case (kind == "file" || kind == "tree") && p.file(file) != nil:
 		case kind == "file" || kind == "tree":
 			return "", fmt.Errorf("the profile has no file %.64q", file)
@@ -307,6 +310,9 @@ func variableList(level int) string {
 	names := slices.Sorted(maps.Keys(variables))
 	if level >= LevelHosts {
 		names = append(names, slices.Sorted(maps.Keys(recordVariables()))...)
+	}
+	if level >= LevelHistory {
+		names = append(names, slices.Sorted(maps.Keys(installVariables()))...)
 	}
 	return strings.Join(names, ", ") + ", file:NAME and tree:NAME"
 }

@@ -18,11 +18,10 @@ func (s *State) ExpandArgs(p *Profile, m *Machine, v Values, disks []wire.PlanDi
 }
 
 func (s *State) argValue(p *Profile, name string, m *Machine, v Values, disks []wire.PlanDisk) (string, error) {
-	key, isLabel := strings.CutPrefix(name, "label:")
-	value := m.Labels[key]
-	if !isLabel || value == "" || s.level < LevelOutages {
+	if !strings.HasPrefix(name, "label:") || v.recorded(name, m) == "" || s.level < LevelOutages {
 		return p.value(name, m, v, disks)
 	}
+	value := v.recorded(name, m)
 	if !plain.IsWord(strings.NewReplacer("?", "_", "=", "_", "&", "_", "%", "_").Replace(value)) {
 		return "", fmt.Errorf("the value is %.80q, but only letters, digits and . : _ / - ? = & %% are allowed in arguments", value)
 	}
@@ -34,10 +33,14 @@ func (s *State) CheckValues(p *Profile, m *Machine, disks []wire.PlanDisk) error
 	if s.level < LevelOutages {
 		return p.CheckValues(m, disks)
 	}
+	return s.checkValues(p, m, sampleValues(), disks)
+}
+
+func (s *State) checkValues(p *Profile, m *Machine, v Values, disks []wire.PlanDisk) error {
 	var last string
 	args, err := expand(p.Args, func(name string) (string, error) {
 		last = name
-		return s.argValue(p, name, m, sampleValues(), disks)
+		return s.argValue(p, name, m, v, disks)
 	})
 	if err != nil { // the template was checked when it was made, so a value is at fault
 		return p.refuseValue(m, last, errors.Unwrap(err))
@@ -47,5 +50,5 @@ func (s *State) CheckValues(p *Profile, m *Machine, disks []wire.PlanDisk) error
 	}
 	rest := *p
 	rest.Args = ""
-	return rest.CheckValues(m, disks)
+	return rest.checkValues(m, v, disks)
 }

@@ -37,13 +37,22 @@ func isRecordVariable(name string) bool {
 	return exists
 }
 
-// recordValue returns a variable of the machine's record, if it is set and safe in a script.
-func recordValue(name string, m *Machine) (string, error) {
-	value := m.ForPlanner().AddressValues()[name]
-	words := strings.Split(value, ",")
+// recorded returns a variable of the machine's record, as the plan has fixed it if there is one.
+func (v Values) recorded(name string, m *Machine) string {
 	key, isLabel := strings.CutPrefix(name, "label:")
-	if isLabel {
-		value = m.Labels[key]
+	switch {
+	case v.plan != nil:
+		return v.plan.FirstBoot.Values[name]
+	case isLabel:
+		return m.Labels[key]
+	}
+	return m.ForPlanner().AddressValues()[name]
+}
+
+// recordValue returns the value of a variable of the machine's record, if it is set and safe in a script.
+func recordValue(name, value string) (string, error) {
+	words := strings.Split(value, ",")
+	if strings.HasPrefix(name, "label:") {
 		words = []string{value}
 	}
 	if value == "" {

@@ -78,6 +78,11 @@ func (s *State) unused(profile string, at time.Time) error {
 			return m.refuseInstalling()
 		}
 	}
+	for _, t := range s.OpenTasks() {
+		if t.Spec.Profile == profile {
+			return refuse(Conflict, "task %s installs with the current version of profile %s; wait for it, or run lpmos task cancel %[1]s", t.ID, profile)
+		}
+	}
 	return nil
 }
 
@@ -104,22 +109,14 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	return nil
 }
 
-// ProfilePlan returns the plan to approve for a profile that erases: the disks and their contents. Only
-// the profile knows what will be written.
-func (s *State) ProfilePlan(m *Machine, p *Profile, disk string, alsoDisks ...string) (wire.Plan, error) {
-	return s.BootPlan(m, p, &NextBoot{Disk: disk, AlsoDisks: alsoDisks})
-}
-
-// BootPlan is ProfilePlan for the disks that a request asks for.
+// BootPlan returns the plan of a boot request that erases: the disks and their contents. Only the profile knows what
+// will be written. From LevelHistory on, such a request is a task, so these are left from earlier releases.
 func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error) {
 	if m.WrittenBy != "" {
 		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.WrittenBy, m.Name, m.Name)
 	}
 	in := s.planInput(m, Spec{Settings: Settings{Disk: n.Disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
-	in.Profile = &planning.Profile{Name: p.Name, Disks: p.ChosenDisks(n.AlsoDisks), AlsoDisks: n.AlsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
-	if s.level >= LevelHosts {
-		in.Profile.Templates = p.texts()
-	}
+	in.Profile = s.profileForPlanner(p, n.AlsoDisks)
 	in.Approved = n.approvedPlan()
 	plan, err := s.plan(in)
 	if err != nil {
@@ -129,6 +126,14 @@ func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error)
 		return wire.Plan{}, err
 	}
 	return plan, nil
+}
+
+func (s *State) profileForPlanner(p *Profile, alsoDisks []string) *planning.Profile {
+	described := &planning.Profile{Name: p.Name, Disks: p.ChosenDisks(alsoDisks), AlsoDisks: alsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
+	if s.level >= LevelHosts {
+		described.Templates = p.texts()
+	}
+	return described
 }
 
 // ChosenDisks is how many disks are chosen for the profile, given the further ones that were asked for. They come

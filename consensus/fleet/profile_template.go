@@ -40,6 +40,7 @@ var variables = map[string]string{
 func TemplateVariables() map[string]string {
 	all := maps.Clone(variables)
 	maps.Copy(all, recordVariables())
+	maps.Copy(all, installVariables())
 	all["disk2"] = "the second disk, with disk2_bytes, disk2_key and disk2_id; and so on up to disk9"
 	return all
 }
@@ -157,6 +158,11 @@ type Values struct {
 	MAC   string
 	Addr  string
 	Token string
+
+	// plan has the values of a task, which take the place of the machine's record. It may be nil.
+	plan *wire.Plan
+	// keys writes the plan's SSH keys in a format.
+	keys func(format string, keys []string) (string, error)
 }
 
 // Expand fills in a template of the profile for a machine that is booted with it. The
@@ -172,6 +178,9 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 	switch name {
 	case "name":
 		value = m.Name
+		if v.plan != nil {
+			value = v.plan.FirstBoot.Hostname
+		}
 	case "mac":
 		value = v.MAC
 	case "serial":
@@ -208,7 +217,10 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 		}
 	default:
 		if isRecordVariable(name) {
-			return recordValue(name, m)
+			return recordValue(name, v.recorded(name, m))
+		}
+		if isInstallVariable(name) {
+			return v.installValue(name)
 		}
 		kind, file, _ := strings.Cut(name, ":")
 		f := p.file(file)
@@ -243,6 +255,18 @@ func (p *Profile) texts() []string {
 	return out
 }
 
+// variableNames returns the variables in its templates, sorted.
+func (p *Profile) variableNames() (names []string) {
+	for _, text := range p.texts() {
+		_, _ = expand(text, func(name string) (string, error) { // they were checked when it was made
+			names = append(names, name)
+			return "", nil
+		})
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // names reports whether one of its templates names the variable.
 func (p *Profile) names(variable string) (found bool) {
 	for _, text := range p.texts() {
@@ -258,10 +282,14 @@ func (p *Profile) names(variable string) (found bool) {
 // are not known until it boots.
 // Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (audit/level3.go).
 func (p *Profile) CheckValues(m *Machine, disks []wire.PlanDisk) error {
+	return p.checkValues(m, sampleValues(), disks)
+}
+
+func (p *Profile) checkValues(m *Machine, v Values, disks []wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {
 		_, _ = expand(text, func(name string) (string, error) { // the templates were checked when it was made
-			_, err := p.value(name, m, sampleValues(), disks)
+			_, err := p.value(name, m, v, disks)
 			if err != nil && why == nil {
 				why = p.refuseValue(m, name, err)
 			}

@@ -42,6 +42,9 @@ func checkAllowed(set Settings, m *Machine) error {
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func settingsAtLevel(set Settings, level int) Settings {
 	set.Network = networkAtLevel(set.Network, level)
+	if level < LevelHistory {
+		set.Profile, set.AlsoDisks = "", nil
+	}
 	if level < LevelDefaults {
 		set.SkipClear = false
 	}

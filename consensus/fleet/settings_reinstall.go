@@ -11,11 +11,11 @@ import (
 // InstalledWith returns how the machine's system was installed, if that is known. The task says so
 // for as long as it exists, so that large user data is not stored a second time.
 func (s *State) InstalledWith(m *Machine) (Spec, bool) {
+	if m.KeptSpec != nil && (m.Installed != nil || m.KeptSpec.Profile != "") {
+		return *m.KeptSpec, true
+	}
 	if m.Installed == nil {
 		return Spec{}, false
-	}
-	if m.KeptSpec != nil {
-		return *m.KeptSpec, true
 	}
 	t := s.Task(m.Installed.TaskID)
 	if t == nil || s.isOfEndedAllocation(t) {
@@ -41,9 +41,14 @@ func (s *State) keepSpec(t *Task) {
 		return
 	}
 	m := *old
-	m.KeptSpec = &Spec{Settings: t.Spec.saved().Settings, Preset: t.Spec.Preset, Overrides: t.Spec.Overrides}
-	s.shared.spec(m.KeptSpec)
+	m.KeptSpec = s.specToKeep(t)
 	s.putMachine(&m, EventMachine)
+}
+
+func (s *State) specToKeep(t *Task) *Spec {
+	kept := &Spec{Settings: t.Spec.saved().Settings, Preset: t.Spec.Preset, Overrides: t.Spec.Overrides}
+	s.shared.spec(kept)
+	return kept
 }
 
 // spec interns the large texts of a spec that no reader has seen yet. It may be nil.
@@ -76,7 +81,7 @@ func (s *State) ownSpec(m *Machine, asked string) (Spec, error) {
 	if p == nil {
 		return Spec{}, refuse(Conflict, "machine %s uses preset %s, which does not exist; add the preset, or assign another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
 	}
-	fallback := Settings{Image: was.Image, SSHKeys: cmp.Or(s.DefaultPreset(), p).SSHKeys}
+	fallback := Settings{Image: was.Image, Profile: was.Profile, AlsoDisks: was.AlsoDisks, SSHKeys: cmp.Or(s.DefaultPreset(), p).SSHKeys}
 	spec := Spec{Settings: p.Over(fallback), Preset: p.Name}
 	spec.Image = s.keepPreparedCopy(m, spec.Image)
 	return spec, nil
@@ -121,7 +126,11 @@ func (s *State) ownOrDefaultSpec(m *Machine, asked string) (Spec, error) {
 		spec = Spec{Settings: preset.Settings, Preset: preset.Name}
 	}
 	if m.Installed != nil {
-		spec.Image = m.Installed.Image
+		own := Settings{Image: m.Installed.Image}
+		if m.Installed.Profile != "" {
+			own = Settings{Profile: m.Installed.Profile}
+		}
+		spec.Settings = own.Over(spec.Settings)
 		spec.EraseOthers = "" // the preset was not chosen for this machine, whose other disks are in use
 	}
 	return spec, nil
@@ -172,6 +181,9 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		spec.OldData = cmp.Or(spec.OldData, KeepData)
 	}
 	spec.Preset, spec.Disk = base.Preset, cmp.Or(m.Disk, spec.Disk)
+	if spec.Profile != "" {
+		return spec, s.CheckInstaller(spec.Profile)
+	}
 	if b.InstallNew && spec.Image == "" {
 		return Spec{}, refuse(Conflict, "machine %s has no image yet; choose one", m.Name)
 	}
@@ -238,6 +250,9 @@ func (s *State) checkReinstall(entries []*batchEntry, added int) error {
 
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
+	if level < LevelHistory {
+		b.Settings.Profile, b.Settings.AlsoDisks = "", nil
+	}
 	if level < LevelDefaults {
 		b.Settings.SkipClear = false
 	}

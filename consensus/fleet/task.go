@@ -32,6 +32,9 @@ type Task struct {
 	// NotStarted says that its machine could not be started; see Machine.Power.
 	NotStarted bool `json:"not_started,omitempty"`
 
+	// CheckedAt is when the agent confirmed, after the approval, that the plan of a profile's installer still applies.
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+
 	// Problem says why there is no plan.
 	Problem string `json:"problem,omitempty"`
 	// Refusal is the same as data, if the planner has refused at LevelPlans or later.

@@ -50,6 +50,7 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
+	t.CheckedAt = time.Time{}
 	t.limitToNextBoot(at)
 	var written []string
 	for _, d := range t.Plan.Disks() {
@@ -58,7 +59,9 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 		}
 	}
 	what := fmt.Sprintf("erase %s and write %s", strings.Join(written, ", "), t.Plan.Image.Name)
-	if !t.Plan.Installs() {
+	if t.Spec.Profile != "" {
+		what = fmt.Sprintf("let %s erase %s", t.Plan.Image.Name, strings.Join(written, ", "))
+	} else if !t.Plan.Installs() {
 		what = fmt.Sprintf("erase %s (%s) with method %s", plain.Count(len(t.Plan.Disks()), "disk"), plain.Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
 	} else if t.Plan.Erasure != nil {
 		what += fmt.Sprintf(", and erase %s with method %s", plain.Count(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))

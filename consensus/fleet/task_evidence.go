@@ -47,6 +47,9 @@ func (s *State) evidenceOf(t *Task) *Evidence {
 	e := &Evidence{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Serial: t.Plan.SystemSerial,
 		Disks: t.Plan.DiskNames(), Held: t.Plan.Erase.Contents.OS, PlanHash: t.PlanHash, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Method: methodOf(t.Plan), StartedAt: t.StartedAt, EndedAt: t.FinishedAt, Result: t.Status, Error: t.Error, CameUp: t.CameUp}
+	if t.Spec.Profile != "" && t.Silent {
+		e.Result = ResultHandedOver
+	}
 	if a := t.Approval; a != nil {
 		e.ApprovedBy, e.ApprovedFrom, e.ApprovedAt = a.By, a.From, a.At
 		if s.level >= LevelConsent {

@@ -25,6 +25,9 @@ func (s *State) agentOf(taskID string, generation uint64, session string) (*Task
 	if session == "" || m.SessionHash != session {
 		return nil, nil, refuse(Conflict, "task %s belongs to a different boot of machine %s", t.ID, m.Name)
 	}
+	if t.Spec.Profile != "" {
+		return nil, nil, refuse(Conflict, "task %s is carried out by profile %s, not by the agent", t.ID, t.Spec.Profile)
+	}
 	if t.Generation != generation {
 		return nil, nil, refuse(Conflict, "the grant is for generation %d of task %s, but the current generation is %d", generation, t.ID, t.Generation)
 	}
@@ -159,7 +162,7 @@ func CheckProgress(t *Task, p wire.Progress) error {
 	if !ok {
 		return invalid("stage", "unknown stage %q", p.Stage)
 	}
-	if t.Spec.OnlyErases() != (p.Stage == wire.StageErasing) {
+	if t.Spec.Profile != "" || t.Spec.OnlyErases() != (p.Stage == wire.StageErasing) {
 		return invalid("stage", "task %s has no stage %q", t.ID, p.Stage)
 	}
 	if math.IsNaN(p.Percentage) || p.Percentage < from || p.Percentage > to {
@@ -264,7 +267,7 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	t.Progress = &p
 	m.Unfinished, m.Erasing, m.LastBoot = false, nil, nil
 	m.KeptSpec, m.Erased, m.Begun = nil, nil, nil
-	m.Keeps2019 = false
+	m.Keeps2019, m.InstallerDisks = false, nil
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at, Encrypted: t.Plan.Encryption != nil}
 	s.noteSystem(t, m.Installed)
@@ -276,6 +279,11 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	if t.Plan.FastBoot != nil {
 		m.FastBootKey = StorageKey(t.PhoneToken)
 	}
+	s.renameFor(t, m, at)
+}
+
+// renameFor gives a copy of a machine the hostname that its task has installed.
+func (s *State) renameFor(t *Task, m *Machine, at time.Time) {
 	h := t.Plan.FirstBoot.Hostname
 	if s.level >= LevelRacks {
 		h = t.Spec.Hostname // without one, a rename during the install stands
@@ -347,6 +355,13 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	old := s.TaskByPhoneToken(b.PhoneToken)
 	if old == nil {
 		return s.bootUp(b, c)
+	}
+	if old.Spec.Profile != "" && old.CameUp == nil {
+		var err error
+		old, err = s.completeInstaller(old, b, c)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if m := s.machines[old.MachineID]; m.FastBoot() != nil && m.Installed.TaskID == old.ID {
 		s.hearSystem(m, false, c)

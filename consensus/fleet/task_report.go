@@ -89,6 +89,9 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 	case old.InAdvance:
 		s.settleAdvance(t, old.Plan, m, c)
 	}
+	if t.Spec.Profile != "" && t.WantsBoot() {
+		t.CheckedAt = c.At
+	}
 	t.UpdatedAt = c.At
 	s.putTask(t, EventStatus)
 }
@@ -125,7 +128,7 @@ func (s *State) replan(t *Task, m *Machine) {
 	approved := t.approvedPlan()
 	t.Plan, t.PlanHash, t.Problem, t.Refusal = nil, "", "", nil
 	img := cmp.Or(t.ApprovedImage, s.images[t.Spec.ImageName()])
-	if img == nil && !t.Spec.OnlyErases() {
+	if img == nil && t.Spec.NeedsImage() {
 		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
 		return
 	}

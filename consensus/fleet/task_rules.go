@@ -28,6 +28,7 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	m := s.attach(t, target)
+	b.planInAdvance(s, t, m)
 	if b.Approve != nil {
 		if t.Status != wire.StatusPendingApproval && b.Restart && m != nil {
 			return nil, refuse(Conflict, "machine %s cannot be approved in advance: %s; create the task, then approve it after the machine network boots", m.Name, s.NotInAdvance(m))
@@ -51,6 +52,14 @@ func (b CreateTask) apply(s *State, c Command) (any, error) {
 		s.recordApproval(c, t, c.by(b.Approve.By))
 	}
 	return t, nil
+}
+
+func (b CreateTask) planInAdvance(s *State, t *Task, m *Machine) {
+	if b.InAdvance && !t.Restart && t.Spec.Profile != "" {
+		t.Restart = true
+		s.planInAdvance(t, m)
+		t.Restart = false
+	}
 }
 
 func newTask(b CreateTask, at time.Time) *Task {
@@ -235,7 +244,10 @@ func (t *Task) CheckNotWriting() error {
 func (s *State) cancel(t *Task, by string, c Command) {
 	text := "cancelled by " + by
 	writing := t.Status == wire.StatusInstalling
-	if writing && t.Spec.OnlyErases() {
+	if t.InstallerRuns() {
+		text += " after the installer had started; LPMOS cannot stop it, and will ignore its report"
+		s.forgetInstaller(t)
+	} else if writing && t.Spec.OnlyErases() {
 		text += " while the disks were being erased"
 	} else if writing {
 		text += " while the disk was being written; the disk is not bootable"
@@ -289,7 +301,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.FormerPlan, t.Problem, t.Refusal, t.InstallBootID = nil, "", nil, ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
-	t.DisksHeardAt = time.Time{}
+	t.DisksHeardAt, t.CheckedAt = time.Time{}, time.Time{}
 	t.Restored, t.Resumed, t.Faults = false, 0, nil
 	s.joinRoll(t, s.batches[t.BatchID])
 	t.log(c.At, "retried by "+b.By)

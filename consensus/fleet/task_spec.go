@@ -27,8 +27,8 @@ type Spec struct {
 	Reinstall *planning.Reinstall
 }
 
-// ImageName is the name of the image that the spec asks for.
-func (sp Spec) ImageName() string { return sp.Image }
+// ImageName is the name of the image that the spec asks for, or the text that takes its place for a profile.
+func (sp Spec) ImageName() string { return sp.Source() }
 
 // CheckTask reports why a new task would be refused: an *Error that names the field at fault
 // (Invalid), or the open task or limit in its way (Conflict).
@@ -100,6 +100,12 @@ func (s *State) checkSpec(sp Spec) error {
 	if sp.OnlyErases() {
 		return sp.check(s.level)
 	}
+	if sp.Profile != "" {
+		if err := cmp.Or(sp.check(s.level), s.CheckInstaller(sp.Profile)); err != nil {
+			return err
+		}
+		return s.planner().Check(s.planInput(nil, sp, nil))
+	}
 	if sp.OSType() == "" {
 		return invalid("image", "os_type is required, for example debian")
 	}
@@ -130,7 +136,7 @@ func (sp Spec) check(level int) error {
 	if sp.OnlyErases() && sp.Hostname != "" {
 		return invalid("hostname", "a hostname cannot be set for an erase")
 	}
-	return cmp.Or(sp.CheckFirstBoot(), sp.CheckErase(), sp.CheckStorage())
+	return cmp.Or(sp.CheckFirstBoot(), sp.CheckErase(), sp.CheckStorage(), sp.CheckProfile())
 }
 
 func validHostnameAt(level int, name string) bool {

@@ -100,6 +100,9 @@ func storedField(field string) string {
 // atLevel drops what the nodes of a lower level do not read.
 func (sp Spec) atLevel(level int) Spec {
 	sp.Network = networkAtLevel(sp.Network, level)
+	if level < LevelHistory {
+		sp.Profile, sp.AlsoDisks = "", nil
+	}
 	if level < LevelDefaults {
 		sp.SkipClear = false
 	}

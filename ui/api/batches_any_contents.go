@@ -116,3 +116,12 @@ func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) {
 		plans[i].AnyContents = places[plans[i].PlanHash]
 	}
 }
+
+// unreadDiskNotices says in advance that a plain approval would be refused. m may be nil.
+func unreadDiskNotices(m *fleet.Machine, t *fleet.Task) []types.Notice {
+	if m == nil || !t.InAdvance || t.Plan == nil || t.Approval != nil || len(m.UnreadInstallerDisks(t.Plan)) == 0 {
+		return nil
+	}
+	text := "profile " + m.Installed.Profile + " left no marker on its disks, so they can only be approved whatever they now hold"
+	return []types.Notice{flagWarning("Disks must be approved with any contents", text, "this requires --any-contents", "")}
+}

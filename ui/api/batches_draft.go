@@ -36,7 +36,6 @@ type draftRow struct {
 	machine  *fleet.Machine
 	task     *fleet.Task    // without an ID if it is new; may be nil with err
 	replaces *fleet.Task    // unapproved; may be nil
-	profile  *fleet.Profile // if it is booted; the task then only carries its plan
 	warnings []types.Notice // from the path and from checkDraft
 	notices  []types.Notice // those and the ones that collectNotices adds
 	concerns []string
@@ -188,8 +187,8 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 			withoutTask = append(withoutTask, m)
 		}
 	}
-	if asked.Image != "" || len(withoutTask) > 0 {
-		if d.settings.Image, err = s.imageNamed(d.settings.Image); err != nil {
+	if asked.Source() != "" || len(withoutTask) > 0 {
+		if err := s.resolveSource(&d.settings); err != nil {
 			return asked, s.inSettings("body.settings.", err)
 		}
 	}
@@ -215,10 +214,11 @@ func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Setti
 			return asked, err
 		}
 		d.preset, asked.Image, asked.Names = preset, whole.Image, whole.Names
+		asked.Profile = whole.Profile
 	}
 	asked, err := s.checkSettings(asked)
-	if err == nil && asked.Image != "" {
-		asked.Image, err = s.imageNamed(asked.Image)
+	if err == nil && asked.Source() != "" {
+		err = s.resolveSource(&asked)
 	}
 	if err := cmp.Or(err, asked.Network.CheckChanges(nil)); err != nil {
 		return asked, s.inSettings("body.settings.", err)
@@ -284,11 +284,11 @@ func (d *batchDraft) checkFirstBoots(failures failureCheck) {
 	}
 	checked, addresses := map[files]firstBootCheck{}, map[string]int{}
 	for _, row := range d.rows {
-		if row.err != nil || row.profile != nil {
+		if row.err != nil {
 			continue
 		}
 		sp := row.task.Spec
-		key := files{sp.Image, sp.UserData, sp.NetworkConfig, len(sp.SSHKeys), sp.Network != nil}
+		key := files{sp.ImageName(), sp.UserData, sp.NetworkConfig, len(sp.SSHKeys), sp.Network != nil}
 		check, ok := checked[key]
 		if !ok {
 			var image *fleet.Image

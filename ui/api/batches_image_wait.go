@@ -16,18 +16,14 @@ func (s *Server) imageWaits(d *batchDraft) (texts []string) {
 	var waits []string
 	names := map[string][]string{} // by wait
 	for _, row := range d.rows {
-		if row.err != nil || row.task.Spec.OnlyErases() {
+		if row.err != nil {
 			continue
 		}
-		img := d.state.Image(row.task.Spec.ImageName())
-		if img == nil {
-			continue
-		}
-		wait := copies.LocalWait(row.machine, fleet.ImageContent(img.Name, img.Digest))
+		content, wait := firstWait(copies, row.machine, d.state.ContentsOf(row.task))
 		if wait == "" {
 			continue
 		}
-		if found := copies.OfImage(img.Name, img.Digest); len(found.Complete)+len(found.Silent) == 0 {
+		if found := view.CopiesOf(copies.Status(), content); len(found.Complete)+len(found.Silent) == 0 {
 			wait = "a node has the image (" + found.Problem + ")" // no copy can arrive by itself
 		}
 		if names[wait] == nil {
@@ -41,9 +37,19 @@ func (s *Server) imageWaits(d *batchDraft) (texts []string) {
 	return texts
 }
 
+// firstWait returns the first image or file that the machine would wait for, and the text of that wait or "".
+func firstWait(copies *view.CopyFinder, m *fleet.Machine, needed []fleet.Content) (fleet.Content, string) {
+	for _, content := range needed {
+		if wait := copies.LocalWait(m, content); wait != "" {
+			return content, wait
+		}
+	}
+	return fleet.Content{}, ""
+}
+
 // intactImageWait says what a server waits for before it is shut down over SSH. It is empty if its image is usable.
 func (s *Server) intactImageWait(ctx context.Context, t *fleet.Task) string {
-	if s.cfg.ImageIntact == nil || !t.Plan.Installs() || t.Status == wire.StatusInstalling {
+	if s.cfg.ImageIntact == nil || !t.Spec.NeedsImage() || t.Status == wire.StatusInstalling {
 		return ""
 	}
 	image := t.Plan.Image

@@ -29,7 +29,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 		}
 	}
 	slices.Sort(images)
-	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
+	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Source())
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)

@@ -236,7 +236,7 @@ func (s *Server) addImageWait(v *types.Batch) {
 	type member struct {
 		place   int
 		machine *fleet.Machine
-		image   fleet.Content
+		needed  []fleet.Content
 	}
 	var next []member
 	now := s.cfg.Now()
@@ -244,7 +244,7 @@ func (s *Server) addImageWait(v *types.Batch) {
 		b := st.Batch(v.ID)
 		for _, i := range st.NextRound(b, now) {
 			t := st.Task(b.Items[i].TaskID)
-			next = append(next, member{i, st.Machine(t.MachineID), fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest)})
+			next = append(next, member{i, st.Machine(t.MachineID), st.ContentsOf(t)})
 		}
 	})
 	if len(next) == 0 {
@@ -252,7 +252,7 @@ func (s *Server) addImageWait(v *types.Batch) {
 	}
 	copies := s.copies()
 	for _, m := range next {
-		if wait := copies.LocalWait(m.machine, m.image); wait != "" {
+		if _, wait := firstWait(copies, m.machine, m.needed); wait != "" {
 			v.Machines[m.place].Reason = "waiting until " + wait
 		}
 	}

@@ -67,7 +67,7 @@ func (s *Server) newFailureCheck() failureCheck {
 
 // find checks a plan, which may be nil. files must be the result of withPlan. Call it outside Cluster.View.
 func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailures) {
-	if plan == nil || !plan.Installs() {
+	if plan == nil || !plan.Installs() || files.isInstaller {
 		return f
 	}
 	f.boot = finding.Concerns(plan)

@@ -42,7 +42,7 @@ func (s *Server) holdersOf(c auth.Caller) (holders []fleet.Holder) {
 func (d *batchDraft) checkHolders(actor fleet.Command) {
 	for _, row := range d.rows {
 		if row.err == nil {
-			row.err = d.state.CheckPoolCovers(row.machine, row.task.Plan, actor)
+			row.err = cmp.Or(fleet.CheckInstallerUse(row.task.Spec.Settings, actor), d.state.CheckPoolCovers(row.machine, row.task.Plan, actor))
 		}
 		row.err = cmp.Or(d.state.CheckUse(row.machine, actor), row.err)
 	}

@@ -28,6 +28,9 @@ func (s *Server) unfitFor(install types.AllocationInstall, ids []string) (map[st
 	if err != nil {
 		return nil, err
 	}
+	if d.settings.Profile != "" {
+		return nil, fieldProblem("install", "an allocation cannot install with profile "+d.settings.Profile+"; specify an image")
+	}
 	names, err := newNamer(d.state, d.settings.Names)
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func checkAgainstPreset(st *fleet.State, m *fleet.Machine, sp fleet.Spec, asked 
 	wantsEncryption := assigned != nil && encrypts(st, assigned.Image) && m.Membership == nil // in a pool, the holder chooses
 	if wantsEncryption && !encrypts(st, sp.Image) && !sp.AllowUnencrypted {
 		return types.NewProblem(http.StatusConflict, fmt.Sprintf("machine %s is assigned preset %s, which encrypts the OS disk, "+
-			"but image %s does not; specify --preset %[2]s, or confirm with --allow-unencrypted", m.Name, m.Preset, sp.Image))
+			"but %s does not; specify --preset %[2]s, or confirm with --allow-unencrypted", m.Name, m.Preset, sourceText(sp.Settings)))
 	}
 	if sp.Reinstall != nil && len(asked.SSHKeys) == 0 {
 		return checkRemovedKeys(st, m, sp)
@@ -45,4 +45,11 @@ func checkRemovedKeys(st *fleet.State, m *fleet.Machine, sp fleet.Spec) error {
 		}
 	}
 	return nil
+}
+
+func sourceText(set fleet.Settings) string {
+	if set.Profile != "" {
+		return set.Source()
+	}
+	return "image " + set.Image
 }

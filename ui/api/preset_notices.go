@@ -35,9 +35,11 @@ func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (
 		return nil
 	}
 	requested := differingFromPreset(st, m, sp)
-	if sourceImage(st, sp.Image) != sourceImage(st, m.Installed.Image) && !slices.Contains(requested, "image") {
-		text := fmt.Sprintf("this install changes the OS from image %s to %s, which preset %s uses", m.Installed.Image, sp.Image, sp.Preset)
-		notices = append(notices, flagWarning("OS will change to "+sp.Image, text, "to keep the OS, specify --image "+m.Installed.Image, ""))
+	isRequested := slices.Contains(requested, "image") || slices.Contains(requested, "profile")
+	if sourceImage(st, sp.ImageName()) != sourceImage(st, m.Installed.Image) && !isRequested {
+		was := fleet.Settings{Image: m.Installed.Image, Profile: m.Installed.Profile}
+		text := fmt.Sprintf("this install changes the OS from %s to %s, which preset %s uses", sourceText(was), sp.ImageName(), sp.Preset)
+		notices = append(notices, flagWarning("OS will change to "+sp.ImageName(), text, "to keep the OS, specify --"+sourceText(was), ""))
 	}
 	saved, _ := st.InstalledWith(m)
 	if saved.Preset == "" { // then every setting was given on purpose
@@ -47,7 +49,7 @@ func replacedByPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) (
 	for _, d := range compareSettings(saved.Settings, sp.Settings) {
 		name := overrideName(d.Field)
 		switch {
-		case name == "image", name == "disk" && sp.Disk == "": // the plan shows the disk
+		case name == "image", name == "profile", name == "disk" && sp.Disk == "": // the plan shows the disk
 		case name == "user_data" && sp.UserData == "", name == "ssh_keys" && len(saved.SSHKeys) > 0: // view.Losses has these
 		case includesSetting(saved.Overrides, name) && !includesSetting(requested, name):
 			replaced = append(replaced, name)

@@ -48,7 +48,7 @@ func differingFromPreset(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []str
 	}
 	base := preset.Over(fleet.Settings{SSHKeys: cmp.Or(st.DefaultPreset(), preset).SSHKeys})
 	base.Disk = cmp.Or(m.Disk, base.Disk)
-	if selectsImage(st, preset, sp.Image) {
+	if base.Profile == "" && selectsImage(st, preset, sp.Image) {
 		base.Image = sp.Image
 	}
 	return differingSettings(base, sp.Settings)
@@ -71,7 +71,7 @@ func differingSettings(from, to fleet.Settings) (names []string) {
 		switch {
 		case top == "network" && to.Network == nil: // disabled as a whole
 			names = append(names, top)
-		case top == "image", slices.Contains(settings.Optional(), top):
+		case top == "image", top == "profile", slices.Contains(settings.Optional(), top):
 			names = append(names, overrideName(d.Field))
 		}
 	}

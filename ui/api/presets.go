@@ -77,8 +77,8 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 		return nil, fieldProblem("name", "the preset name is "+clip(in.Body.Name)+" in the body but "+in.Name+" in the path; omit the name from the body")
 	}
 	set, err := s.checkSettings(in.Body.Settings)
-	if err == nil && set.Image != "" {
-		_, err = s.imageNamed(set.Image)
+	if err == nil && set.Source() != "" {
+		err = s.resolveSource(new(set))
 	}
 	if err != nil {
 		return nil, s.inSettings("body.", err)
@@ -120,6 +120,8 @@ func whyNotDefault(set fleet.Settings) string {
 		return "erases the other disks"
 	case len(set.Data) > 0, set.OldData == fleet.EraseData:
 		return "can erase data disks"
+	case len(set.AlsoDisks) > 0:
+		return "erases further disks"
 	case set.Mirror:
 		return "erases a second disk for the mirror"
 	}
@@ -190,11 +192,21 @@ func (s *Server) withPreset(set fleet.Settings, name string, without []string) (
 		if p := st.DefaultPreset(); p != nil {
 			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys}.Without(without))
 		}
-		if images := withoutPreparedCopies(st.Images()); len(images) == 1 {
+		if images := withoutPreparedCopies(st.Images()); len(images) == 1 && set.Profile == "" {
 			set.Image = cmp.Or(set.Image, images[0].Name)
 		}
 	})
 	return set, err
+}
+
+// resolveSource refuses settings without a usable image or profile, and gives an image its full name.
+func (s *Server) resolveSource(set *fleet.Settings) (err error) {
+	if set.Profile != "" {
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckInstaller(set.Profile) })
+		return err
+	}
+	set.Image, err = s.imageNamed(set.Image)
+	return err
 }
 
 // imageNamed returns the full name of the image that a name means.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +10,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -29,18 +26,6 @@ type profileName struct {
 }
 
 type profileOut struct{ Body types.Profile }
-
-type previewBootIn struct {
-	ID        string   `path:"id" maxLength:"256"`
-	Profile   string   `query:"profile" maxLength:"64" required:"true"`
-	Disk      string   `query:"disk" maxLength:"256"`
-	AlsoDisks []string `query:"also_disk,explode" maxItems:"8"`
-}
-
-type askBootIn struct {
-	ID   string `path:"id" maxLength:"256"`
-	Body types.BootRequest
-}
 
 func (s *Server) profileRoutes() {
 	route(s, http.MethodGet, "/profiles", 200, auth.Viewer, "List boot profiles", s.listProfiles)
@@ -91,7 +76,7 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 func profileView(p *fleet.Profile, whole bool) types.Profile {
 	v := types.Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
 		BIOS: p.BIOS, UEFI: p.UEFI, Files: p.Files, Digest: p.Digest, By: p.By, CreatedAt: p.CreatedAt}
-	v.Version = fleet.VersionOf(p)
+	v.Version, v.Reports = fleet.VersionOf(p), p.Erases && p.Reports()
 	if whole {
 		v.Args, v.Script, v.Answers = p.Args, p.Script, p.Answers
 		return v
@@ -137,6 +122,9 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	b.Script = shared.CleanScript(b.Script)
 	p := fleet.Profile{Name: b.Name, Kind: b.Kind, Text: b.Text, Kernel: b.Kernel, Initrds: b.Initrds, Args: b.Args, Script: b.Script,
 		BIOS: b.BIOS, UEFI: b.UEFI, Files: b.Files, Answers: b.Answers, Erases: b.Erases == nil || *b.Erases, By: who(ctx)}
+	if err := fleet.CheckFormats(&p); err != nil {
+		return nil, err
+	}
 	signers := func(f *fleet.ProfileFile, matter bool, arch string) { // the caller's claim is ignored
 		if f == nil {
 			return
@@ -199,146 +187,4 @@ func (s *Server) releaseFiles(files []fleet.ProfileFile) error {
 		all = errors.Join(all, s.release(f.Digest))
 	}
 	return all
-}
-
-func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ Body types.BootPreview }, error) {
-	m, err := s.machine(in.ID)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkHolderBoot(ctx, m, in.Profile); err != nil {
-		return nil, err
-	}
-	if s.isEmergencyRescue(ctx, in.Profile) {
-		return s.previewEmergencyRescue(m)
-	}
-	p, preview, err := s.bootPlan(in.ID, in.Profile, in.Disk, in.AlsoDisks)
-	if err != nil {
-		return nil, err
-	}
-	preview.Start, preview.Second.After = s.bootStart(m, preview.Plan != nil), -1
-	if preview.Plan != nil {
-		s.reviewBoot(ctx, &preview, m, p)
-	}
-	if p.Erases {
-		consent := fleet.Consent{PlanHash: preview.PlanHash}
-		if m.NextBoot != nil {
-			consent.FirstApproval = m.NextBoot.FirstApproval
-		}
-		s.cfg.Cluster.View(func(st *fleet.State) { preview.Second = s.second(ctx, st, 1, &consent) })
-	}
-	v := types.BootPreview{Profile: profileView(p, false), Preview: preview, RestartAsked: m.NextBoot != nil && m.NextBoot.Restart}
-	if p.Erases {
-		v.ChosenDisks = p.ChosenDisks(in.AlsoDisks)
-	}
-	return &struct{ Body types.BootPreview }{v}, nil
-}
-
-// reviewBoot adds the review to the preview of a profile that erases.
-func (s *Server) reviewBoot(ctx context.Context, preview *types.Preview, m *fleet.Machine, p *fleet.Profile) {
-	row := &draftRow{machine: m, profile: p, task: taskOfPreview(*preview, fleet.Spec{})}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		row.warnings = view.Warnings("Profile leaves out a setting", unusedSettings(st, m, p)...)
-	})
-	s.reviewOne(ctx, &batchDraft{rows: []*draftRow{row}}, nil).addTo(preview)
-}
-
-// bootPlan returns the plan for booting a profile, or why there is none.
-func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, types.Preview, error) {
-	var m *fleet.Machine
-	var p *fleet.Profile
-	var err error
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if m, err = findMachine(st, machine); err == nil {
-			p, err = st.CheckBoot(m, profile)
-		}
-	})
-	if err != nil {
-		return nil, types.Preview{}, err
-	}
-	if !p.Erases {
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckValues(p, m, nil) })
-		return p, types.Preview{}, err
-	}
-	var plan wire.Plan
-	disk = cmp.Or(disk, m.Disk)
-	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
-		disk, alsoDisks = n.Disk, n.AlsoDisks // a second person approves what the first has asked for
-	}
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		plan, err = st.ProfilePlan(m, p, disk, alsoDisks...)
-		if err == nil {
-			err = st.CheckAddressesAreFree(m, s.cfg.Now())
-		}
-	})
-	switch {
-	case fleet.ErrorCode(err) == fleet.Invalid:
-		return nil, types.Preview{}, err
-	case err != nil:
-		return p, refusedPreview(err), nil
-	}
-	v := types.Preview{Plan: view.DisplayPlan(m, &plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
-	s.plans.remember(v.PlanHash, v.Plan)
-	return p, v, nil
-}
-
-func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body types.Machine }, error) {
-	b := in.Body
-	if slices.ContainsFunc(append([]string{b.Disk}, b.AlsoDisks...), func(disk string) bool { return !printable(disk, 256) }) {
-		return nil, fieldProblem("disk", "disk must be a serial number or WWN")
-	}
-	m, err := s.machine(in.ID)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkHolderBoot(ctx, m, b.Profile); err != nil {
-		return nil, err
-	}
-	if s.isEmergencyRescue(ctx, b.Profile) {
-		return s.emergencyRescue(ctx, m, b)
-	}
-	id, firstAskedRestart := m.ID, m.NextBoot != nil && m.NextBoot.Restart
-	power, err := s.confirmedPower(b.ShownPower, m, b.Restart || firstAskedRestart)
-	if err != nil {
-		return nil, err
-	}
-	cmd := fleet.AskBoot{AlsoDisks: b.AlsoDisks, Power: power, ID: s.cfg.NewID(), MachineID: id, Profile: b.Profile, Digest: b.Digest, Token: s.cfg.NewToken(), Disk: b.Disk, By: who(ctx), Restart: b.Restart}
-	var erases bool
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if p := st.Profile(b.Profile); p != nil {
-			erases = p.Erases
-		}
-	})
-	if erases {
-		if err := cmp.Or(requirePlanHash(b.PlanHash), s.judge(m, fleet.Settings{}).refusal); err != nil {
-			return nil, err
-		}
-		cmd.Disk = cmp.Or(b.Disk, m.Disk)
-		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}
-	}
-	_, err = s.cfg.Cluster.Propose(ctx, cmd)
-	if erases && fleet.ErrorCode(err) == fleet.Precondition {
-		_, now, _ := s.bootPlan(in.ID, b.Profile, b.Disk, b.AlsoDisks) // if there is no plan, the refusal already says why
-		return nil, s.stale(err, b.PlanHash, now.Plan)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.getMachine(ctx, &machineID{ID: id})
-}
-
-func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
-	m, err := s.machine(in.ID)
-	if err != nil {
-		return nil, err
-	}
-	if err := cmp.Or(s.CheckUse(ctx, m.ID), fleet.CheckHolderCancel(m, actorOf(ctx))); err != nil {
-		return nil, err
-	}
-	if s.cancelEmergencyRescue(ctx, in.ID) {
-		return s.getMachine(ctx, in)
-	}
-	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
-		return fleet.CancelBoot{MachineID: id, By: who(ctx)}
-	})
 }

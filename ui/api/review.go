@@ -42,12 +42,12 @@ func (s *Server) collectNotices(ctx context.Context, d *batchDraft) {
 			m, t := row.machine, row.task
 			row.isOutdated = row.isOutdated || (t.Approval == nil && predatesRestore(m, restore))
 			row.notices = slices.Concat(replacementNotices(row.replaces), nextBootNotices(m, t), row.warnings,
-				s.firstApprovalNotices(t))
-			if row.profile == nil && t.Problem == "" {
+				s.firstApprovalNotices(t), unreadDiskNotices(m, t))
+			if t.Problem == "" {
 				row.notices = append(row.notices, view.RetryNotices(st, m, t)...)
 			}
 			row.notices = append(row.notices, machineNotices(m, restore)...)
-			if row.installsImage() {
+			if row.installs() {
 				row.notices = slices.Concat(row.notices, repeats.notices(m, t),
 					settingsNotices(st, m, t.Spec, d.preset != ""), d.droppedNotices(st, row))
 			}
@@ -71,7 +71,7 @@ func machineNotices(m *fleet.Machine, restore *types.LostChanges) []types.Notice
 	return append(notices, restoreNotices(m, restore)...)
 }
 
-// singleReview is the review of one task, preview or boot profile.
+// singleReview is the review of one task or preview.
 type singleReview struct {
 	row      *types.ReviewRow // nil if the machine is unknown or the task is past its approval
 	notices  []types.Notice   // without those about the plan and the power
@@ -120,5 +120,5 @@ func (d *batchDraft) leaveOutOrWarn(row *draftRow, title string, err error) {
 	row.err = err
 }
 
-// installsImage reports whether the row has install settings.
-func (row *draftRow) installsImage() bool { return row.profile == nil && !row.task.Spec.OnlyErases() }
+// installs reports whether the row has install settings.
+func (row *draftRow) installs() bool { return !row.task.Spec.OnlyErases() }

@@ -12,7 +12,7 @@ import (
 // repairFields names the settings that can end the refusal of an install. A task's settings are fixed, so an existing
 // task has none unless a new task may replace it.
 func (row *draftRow) repairFields(st *fleet.State) (fields []string) {
-	if row.task == nil || !row.installsImage() {
+	if row.task == nil || !row.installs() {
 		return nil
 	}
 	if row.task.ID != "" {

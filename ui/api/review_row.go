@@ -19,7 +19,7 @@ const fastBootHint = "--fast-boot would skip POST after the install; test it on 
 // reviewRow describes one machine of a draft: its notices, its disks and how it is booted.
 func (s *Server) reviewRow(d *batchDraft, row *draftRow) (v types.ReviewRow) {
 	var start *types.Start
-	if row.err == nil && row.profile == nil { // the approver of a profile chooses whether to reboot
+	if row.err == nil {
 		start = s.startOfTask(row.machine, row.task)
 	}
 	d.read(func(st *fleet.State) {
@@ -43,8 +43,9 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	}
 	v.Hostname, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.ID
 	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
-	if row.profile == nil {
-		v.Image = t.Spec.ImageName()
+	v.Image, v.Profile = t.Spec.ImageName(), t.Spec.Profile
+	if p := st.Profile(v.Profile); p != nil {
+		v.NoReport = !p.Reports()
 	}
 	if row.replaces != nil {
 		v.Replaces = row.replaces.ID
@@ -54,7 +55,7 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	}
 	addWarnings(&v, row.notices)
 	v.Concerns = row.concerns
-	if row.installsImage() {
+	if row.installs() {
 		v.SettingsHash = t.Spec.Hash()
 	}
 	v.Start, v.ReadingsDue = start, readingsAreDue(m, now)
@@ -66,7 +67,7 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	}
 	v.Notices = append(v.Notices, view.StartNotices(m, v.Start)...)
 	plan := t.Plan
-	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {
+	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || !t.Spec.NeedsImage()) {
 		// The last report shows what is at stake, though it cannot be approved.
 		if likely, err := st.MakePlan(m, t.Spec, img); err == nil {
 			plan = &likely
@@ -108,7 +109,7 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 		switch {
 		case disk.Emptied:
 			v.Emptied = append(v.Emptied, types.EmptiedDisk{PlanDisk: disk, ContentsText: contents})
-		case row.profile != nil:
+		case v.Profile != "":
 			v.Used = append(v.Used, types.UsedDisk{PlanDisk: disk, ContentsText: contents, Becomes: "may be erased"})
 		case v.DrawnLayout != nil:
 			v.Used = append(v.Used, types.UsedDisk{PlanDisk: disk, ContentsText: contents, Becomes: v.DrawnLayout.Purpose(disk.DiskID)})

@@ -359,7 +359,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 		return types.Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
 	p := types.Preview{Plan: view.DisplayPlan(m, &plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
-	if plan.Installs() {
+	if cmd.Spec.NeedsImage() {
 		p.Copies = s.copies().OfPlan(m, &plan)
 	}
 	s.plans.remember(p.PlanHash, p.Plan)

@@ -59,6 +59,7 @@ type firstBootCheck struct {
 
 	hasNetwork bool // settings or a file
 
+	isInstaller  bool // a profile writes the OS, so nothing else is set
 	takesKeys    bool // the image does; the plan warns of the others
 	mayGiveLogin bool // the user data may
 	formatsDisks bool // the user data may erase disks that the plan leaves alone
@@ -76,7 +77,8 @@ func (c firstBootCheck) mayUseCloudInit() bool {
 }
 
 func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
-	if sp.OnlyErases() {
+	if !sp.NeedsImage() { // the planner checks what reaches an installer
+		c.isInstaller = sp.Profile != ""
 		return c
 	}
 	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig)

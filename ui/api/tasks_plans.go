@@ -90,5 +90,6 @@ func (d reviewedDraft) holds(st *fleet.State, b fleet.CreateBatch, p fleet.Batch
 		return false
 	}
 	spec, err := st.DraftSpec(b, p, m)
-	return err == nil && d.image == weak.Make(st.Image(spec.ImageName())) && reflect.DeepEqual(&spec, &d.task.Spec)
+	isSameProfile := spec.Profile == "" || (st.Profile(spec.Profile) != nil && st.Profile(spec.Profile).Digest == d.task.Plan.Image.Digest)
+	return err == nil && isSameProfile && d.image == weak.Make(st.Image(spec.ImageName())) && reflect.DeepEqual(&spec, &d.task.Spec)
 }

@@ -27,8 +27,11 @@ func awaitedImages(cluster *consensus.Node) map[string]images.Priority {
 		}
 		for _, t := range st.OpenTasks() {
 			m := st.Machine(t.MachineID)
-			if m != nil && t.Status != wire.StatusInstalling && !t.Spec.OnlyErases() {
-				needs = append(needs, need{m, imageOf(st, t).Digest, t.Status == wire.StatusApproved})
+			if m == nil || t.Status == wire.StatusInstalling {
+				continue
+			}
+			for _, content := range st.ContentsOf(t) {
+				needs = append(needs, need{m, content.Digest, t.Status == wire.StatusApproved})
 			}
 		}
 	})

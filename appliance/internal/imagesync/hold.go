@@ -54,14 +54,14 @@ func (h *ShutdownHold) HoldsPower(m *fleet.Machine) bool {
 func (h *ShutdownHold) HoldsTask(id string) bool {
 	var t *fleet.Task
 	var m *fleet.Machine
-	var image fleet.Content
+	var needed []fleet.Content
 	h.view(func(st *fleet.State) {
 		t = st.Task(id)
 		if t != nil && t.Open() {
-			m, image = st.Machine(t.MachineID), imageOf(st, t)
+			m, needed = st.Machine(t.MachineID), st.ContentsOf(t)
 		}
 	})
-	if image.Digest == "" {
+	if len(needed) == 0 {
 		return false
 	}
 	now := h.now()
@@ -71,9 +71,13 @@ func (h *ShutdownHold) HoldsTask(id string) bool {
 		h.copies, h.lookedAt = h.finder(), time.Now()
 		maps.DeleteFunc(h.held, func(_ string, expiry time.Time) bool { return now.After(expiry.Add(time.Hour)) })
 	}
-	intact, known := h.images.lookUp(image.Digest)
-	waits := (known && !intact) || h.copies.LocalWait(m, image) != ""
-	if !known && !waits {
+	waits, isUnknown := false, false
+	for _, content := range needed {
+		intact, known := h.images.lookUp(content.Digest)
+		waits = waits || (known && !intact) || h.copies.LocalWait(m, content) != ""
+		isUnknown = isUnknown || !known
+	}
+	if isUnknown && !waits {
 		return true // only for a moment, which does not use up the approval
 	}
 	if t.Approval == nil {
@@ -87,18 +91,4 @@ func (h *ShutdownHold) HoldsTask(id string) bool {
 	// If the wait has used up the approval, it would expire during the restart and leave the server down.
 	margin := min(restartTime, expiry.Sub(t.Approval.At)/2)
 	return h.held[id].Equal(expiry) && now.Add(margin).After(expiry)
-}
-
-// imageOf returns the image that a task installs, or the zero value.
-func imageOf(st *fleet.State, t *fleet.Task) fleet.Content {
-	if t.Spec.OnlyErases() {
-		return fleet.Content{}
-	}
-	if t.Plan != nil {
-		return fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest)
-	}
-	if img := st.Image(t.Spec.ImageName()); img != nil {
-		return fleet.ImageContent(img.Name, img.Digest)
-	}
-	return fleet.Content{}
 }

@@ -53,7 +53,7 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 			}
 		}
 		for _, t := range st.OpenTasks() {
-			if t.Plan != nil && t.Plan.Installs() && !known[t.Plan.Image.Digest] {
+			if t.Plan != nil && t.Spec.NeedsImage() && !known[t.Plan.Image.Digest] {
 				known[t.Plan.Image.Digest] = true
 				out = append(out, images.Want{Digest: t.Plan.Image.Digest, Name: t.Plan.Image.Name})
 			}

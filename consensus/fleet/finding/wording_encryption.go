@@ -20,7 +20,7 @@ var aboutEncryption = Wording{
 	"loses_encryption":            "the machine's OS is encrypted now, but image {image} installs an unencrypted OS",
 	"no_tpm":                      "image {image} encrypts the OS disk, but machine {machine} has no TPM 2.0[ (it has TPM {version})]|; enable TPM 2.0 in the firmware setup, then install with --ssh or update the inventory with lpmos machine check {machine} --restart; or use an image without encryption",
 	"old_data_stays_readable":     "disk {disk} is not cleared first, so most of its old data stays readable after this install",
-	"profile_loses_encryption":    "machine {machine} is encrypted, but LPMOS does not encrypt what profile {profile} installs|; erase the machine first with lpmos machine erase {machine}",
+	"profile_loses_encryption":    "machine {machine} is encrypted, but LPMOS does not encrypt what profile {profile} installs|; confirm with lpmos install --profile {profile} --allow-unencrypted, or erase the machine first with lpmos machine erase {machine}",
 	"recovery_key_sealed":         "a recovery key is stored before the first write. A backup that is made on a node restores it|; run sudo lpmos backup there after the install",
 	"would_lose_encryption":       "machine {machine} is encrypted, but image {image} would install an unencrypted OS|; use an image prepared with --encrypt, or confirm with --allow-unencrypted",
 }

@@ -24,6 +24,8 @@ func CheckEncryption(in planning.Input) error {
 func checkEncryption(in planning.Input) error {
 	m, img := in.Machine, in.Image
 	switch {
+	case in.Profile != nil && m != nil && m.Encrypted && !in.Settings.AllowUnencrypted:
+		return conflict(found("profile_loses_encryption", "machine", m.Name, "profile", in.Profile.Name))
 	case img == nil || in.Profile != nil || in.Settings.OnlyErases():
 		return nil
 	case !encrypts(img) && m != nil && m.Encrypted && !in.Settings.AllowUnencrypted:

@@ -17,7 +17,7 @@ func Losses(m *planning.Machine, p *wire.Plan) (oldSystem, otherData []wire.Disk
 		disksWhere(erased, func(d wire.Disk) bool { return holdsOtherData(m, d) })
 }
 
-// ErasesOnlyOwnOS reports whether a plan destroys nothing but an OS that LPMOS has installed from an image. A running
+// ErasesOnlyOwnOS reports whether a plan destroys nothing but an OS that LPMOS has installed. A running
 // OS does not count for that reason alone, and neither does a blank disk that an OS may have used since it was read.
 func ErasesOnlyOwnOS(m *planning.Machine, p *wire.Plan) bool {
 	oldSystem, otherData := Losses(m, p)
@@ -74,7 +74,9 @@ func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 	switch {
 	case planning.DataSetOn(c) != "":
 		return false
-	case c.Marker == nil && m.Installed == nil: // a profile's installer leaves none
+	case len(m.ProfileDisks) > 0 && !isRecorded: // an installer retires no earlier OS, whose disk may be in use since
+		return false
+	case c.Marker == nil && (m.Installed == nil || len(m.ProfileDisks) > 0): // a profile's installer leaves none
 		return isRecorded && (holdsSomeSystem(d) || c.Table == "mbr") // an MBR bootloader needs no partition
 	case c.Marker == nil:
 		return isRecorded && partitionsItself(m, d)
@@ -121,7 +123,7 @@ func holdsSomeSystem(d wire.Disk) bool {
 func recordedSystemDisks(m *planning.Machine) []wire.DiskID {
 	mirror := m.PlannedStorage().Mirror
 	switch {
-	case m.Installed == nil:
+	case m.Installed == nil || len(m.ProfileDisks) > 0:
 		return m.ProfileDisks
 	case mirror == nil:
 		return []wire.DiskID{m.Installed.Disk}

@@ -42,6 +42,9 @@ func Check(in planning.Input) error {
 }
 
 func check(in planning.Input) error {
+	if in.Settings.Profile != "" {
+		return checkInstaller(in)
+	}
 	if in.Machine == nil {
 		return cmp.Or(checkFormats(in.Settings, in.Image), checkStorageImage(in.Settings, in.Image))
 	}
@@ -72,11 +75,8 @@ func Make(in planning.Input) (wire.Plan, error) {
 
 func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	m, img := in.Machine, in.Image
-	if in.Profile != nil && m.Encrypted {
-		return wire.Plan{}, conflict(found("profile_loses_encryption", "machine", m.Name, "profile", in.Profile.Name))
-	}
 	if in.Profile != nil {
-		return planProfile(m, spec, img, in.Profile)
+		return planInstaller(in, spec)
 	}
 	if err := checkEncryption(in); err != nil {
 		return wire.Plan{}, err

@@ -95,6 +95,9 @@ func addDisks(plan *wire.Plan, m *planning.Machine, spec spec, img *planning.Ima
 		free := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
 			return slices.ContainsFunc(taken, func(t wire.PlanDisk) bool { return t.DiskID == d.ID() })
 		})
+		if want == "" && spec.reinstall != nil && i+1 < len(m.ProfileDisks) { // the earlier install's
+			want = m.ProfileDisks[i+1].String()
+		}
 		choice, err := chooseDisk(free, want, img, func(wire.Disk) bool { return false }, spec.avoids)
 		if err != nil {
 			cause := asRefused(err)

@@ -132,6 +132,8 @@ type Profile struct {
 	NamesDisk bool     `json:"names_disk,omitempty"` // its templates tell the installer which disk to use
 	// Templates are its arguments, script and answer files. They are missing below the level for hosts.
 	Templates []string `json:"templates,omitempty"`
+	// Variables are the names in its templates. They are set only for a task, whose Settings name the profile.
+	Variables []string `json:"variables,omitempty"`
 }
 
 // Advice is what changes while nobody touches the machine. A plan stays valid if it changes on the way to the log.

@@ -16,7 +16,7 @@ func (set Settings) Purpose() string {
 	if set.OnlyErases() {
 		return "erases disks with method " + string(set.Erase)
 	}
-	return "installs " + set.Image
+	return "installs " + set.Source()
 }
 
 // Work is the noun for what the settings ask for.

@@ -65,6 +65,12 @@ func (set Settings) Over(base Settings) Settings {
 	if set.Network != nil || set.NetworkConfig != "" { // two ways to give one setting
 		base.Network, base.NetworkConfig = nil, ""
 	}
+	if set.Profile != "" {
+		base.Image = ""
+	}
+	if set.Image != "" || (set.Profile != "" && set.Profile != base.Profile) {
+		base.Profile, base.AlsoDisks = "", nil
+	}
 	fields, baseFields := reflect.ValueOf(&set).Elem(), reflect.ValueOf(base)
 	for i := range fields.NumField() {
 		if isUnset(fields.Field(i)) {
@@ -92,7 +98,7 @@ func (set Settings) Check() error {
 		return refusal.Field("ssh_keys", "the SSH keys exceed the total limit of %d bytes", maxFirstBootFile)
 	}
 	_, err := ParseNames(set.Names)
-	return cmp.Or(err, CheckDisk(set.Disk), set.CheckFirstBoot(), set.CheckErase(), set.CheckStorage())
+	return cmp.Or(err, CheckDisk(set.Disk), set.CheckFirstBoot(), set.CheckErase(), set.CheckStorage(), set.CheckProfile())
 }
 
 // CheckFirstBoot refuses what cannot be handed to the installed system.

@@ -15,7 +15,7 @@ import (
 func Optional() (names []string) {
 	for field := range reflect.TypeFor[Settings]().Fields() {
 		switch name := jsonName(field); name {
-		case "image", "old_data", "erase", "erase_disks", "erase_command", "allow_unencrypted", "skip_clear": // these have no "off"
+		case "image", "profile", "old_data", "erase", "erase_disks", "erase_command", "allow_unencrypted", "skip_clear": // these have no "off"
 		default:
 			names = append(names, name)
 		}

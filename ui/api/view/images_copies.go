@@ -98,7 +98,7 @@ func planImage(p *wire.Plan) fleet.Content { return fleet.ImageContent(p.Image.N
 
 // ofTask finds the image of an open task that has a plan.
 func (f *CopyFinder) ofTask(t *fleet.Task, m *fleet.Machine) *types.Copies {
-	if t.Plan == nil || !t.Plan.Installs() || !t.Open() {
+	if t.Plan == nil || !t.Spec.NeedsImage() || !t.Open() {
 		return nil
 	}
 	if t.Status == wire.StatusInstalling {
@@ -113,7 +113,7 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 	if l.Copies == nil || m.Held != nil || m.IDConflict != "" {
 		return "", ""
 	}
-	if next := m.NextBoot; next != nil && next.Approval != nil {
+	if next := m.PendingBoot(t); next != nil && next.Approval != nil {
 		var files []fleet.Content
 		l.Copies.View(func(st *fleet.State) { files = st.ErasingFiles(next) })
 		for _, f := range files {
@@ -125,7 +125,7 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 	if t == nil || !t.Open() || t.Status == wire.StatusInstalling {
 		return "", ""
 	}
-	if t.Plan == nil || !t.Plan.Installs() {
+	if t.Plan == nil || !t.Spec.NeedsImage() {
 		return l.restartWait(m, t)
 	}
 	image := planImage(t.Plan)

@@ -62,6 +62,9 @@ var DefaultUsers = map[string]string{"debian": "debian", "ubuntu": "ubuntu", "ro
 
 // loginText says as whom one will log in. img may be nil.
 func loginText(sp fleet.Spec, img *fleet.Image, missingVariables ...string) string {
+	if sp.Profile != "" {
+		return "root, unless the profile's answer files say otherwise"
+	}
 	img = cmp.Or(img, &fleet.Image{})
 	facts := cmp.Or(img.Facts, &wire.ImageFacts{})
 	if facts.IsSample() {

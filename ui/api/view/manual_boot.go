@@ -16,7 +16,7 @@ func awaitsManualBoot(m *fleet.Machine, t *fleet.Task) bool {
 	if m.NextBoot != nil {
 		return m.NextBoot.WantsBoot() && !(m.HasBMC() && m.NextBoot.Restart) && !m.Power.Netbooting()
 	}
-	if t.OverSSH || isNetbootingFor(m, t) {
+	if t.OverSSH || t.LeavesForInstaller() || isNetbootingFor(m, t) {
 		return false
 	}
 	return t.AwaitsNextBoot() || !m.HasBMC() || !t.Restart

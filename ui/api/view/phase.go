@@ -64,8 +64,14 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		if t.InAdvance {
 			return types.PhaseQueued, "approved, waiting for the machine to netboot"
 		}
+		if t.Spec.Profile != "" {
+			return types.PhaseQueued, "will boot profile " + t.Spec.Profile + " once, " + fleet.BootOfTask(t).Waits()
+		}
 		return types.PhaseQueued, "approved, about to start"
 	case wire.StatusInstalling:
+		if t.InstallerRuns() {
+			return types.PhaseInstalling, "installing with profile " + t.Spec.Profile + ", waiting for first boot"
+		}
 		phase, text := installing(p)
 		return phase, text + othersText(p)
 	case wire.StatusCompleted:
@@ -125,6 +131,10 @@ func installing(p *wire.Progress) (types.Phase, string) {
 
 func InstalledText(t *fleet.Task) string {
 	switch {
+	case t.Spec.Profile != "" && t.CameUp != nil:
+		return "installed by profile " + t.Spec.Profile + ", " + cameUpText(t.CameUp)
+	case t.Spec.Profile != "":
+		return "handed over to profile " + t.Spec.Profile + ", which does not report"
 	case t.CameUp != nil:
 		return cameUpText(t.CameUp)
 	case t.FirstBoot != nil:
@@ -218,7 +228,7 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 // Lost reports whether the machine's agent should be talking to us and has
 // been silent for too long.
 func (l Presenter) Lost(m *fleet.Machine, t *fleet.Task) bool {
-	if t == nil || t.InAdvance || m.Held != nil || m.IsOff() || m.Power.Failed() != nil || m.AgentDone && t.Status != wire.StatusInstalling {
+	if t == nil || t.InAdvance || t.InstallerRuns() || m.Held != nil || m.IsOff() || m.Power.Failed() != nil || m.AgentDone && t.Status != wire.StatusInstalling {
 		return false
 	}
 	switch t.Status {

@@ -125,7 +125,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 		text = nextBootText(m, t)
 	case needed && m.IsOff():
 		return types.PhaseWaiting, "off; power on the machine to continue"
-	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
+	case needed && m.NextBoot == nil && !t.LeavesForInstaller() && (t.Status != wire.StatusApproved || m.AgentDone):
 		text = startText(m, t)
 	case m.IsOff() && (phase == types.PhaseInstalled || phase == types.PhaseExpected) && m.OutOfService == "":
 		text = "off"

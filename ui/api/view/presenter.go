@@ -61,7 +61,7 @@ type Presenter struct {
 func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	v := types.Task{
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
-		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.Image, Tags: t.Spec.Tags,
+		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.ImageName(), Profile: t.Spec.Profile, Tags: t.Spec.Tags,
 		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
 		Plan: l.plan(t, m), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: fleet.DisplayText(t.Review), Held: displayHeld(t.Held), FirstApproval: t.FirstApproval,
@@ -149,7 +149,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: l.summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: Troubles(m),
 	}
-	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
+	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.PendingBoot(t)), lastBoot(m.LastBoot), m.NotBooted
 	v.Erased, v.ErasedDisks = erased(m.Erased)
 	if t != nil {
 		v.BatchID = t.BatchID

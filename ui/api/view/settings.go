@@ -17,7 +17,7 @@ import (
 
 // SettingsView holds user data, so it is for operators only. img may be nil.
 func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
-	v := types.SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.Image, EraseOthers: sp.EraseOthers, NetworkText: NetworkText(sp.Settings),
+	v := types.SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.ImageName(), EraseOthers: sp.EraseOthers, NetworkText: NetworkText(sp.Settings),
 		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp, img),
 		Mirror: sp.Mirror, Data: sp.Data, OldData: sp.OldData, FastBoot: sp.FastBoot}
 	for _, line := range sp.SSHKeys {
@@ -57,7 +57,7 @@ func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.
 
 // KeepsNetwork reports whether the machine, which may be nil, keeps the network that it came in with.
 func KeepsNetwork(m *fleet.Machine, s fleet.Settings) bool {
-	return m != nil && m.Inventory != nil && m.Inventory.Uplink != nil && planner.KeepsNetwork(m.ForPlanner(), s)
+	return m != nil && m.Inventory != nil && m.Inventory.Uplink != nil && s.Profile == "" && planner.KeepsNetwork(m.ForPlanner(), s)
 }
 
 func keyView(line string) types.KeyView {

@@ -69,7 +69,7 @@ func bootMoments(m *fleet.Machine) (out []types.Moment) {
 	if n := m.NotBooted; n != nil {
 		out = append(out, types.Moment{At: n.Since, Source: "machine", Text: n.Reason})
 	}
-	if b := m.LastBoot; b != nil {
+	if b := m.LastBoot; b != nil && b.TaskID == "" { // a task has its own lines
 		text := "booted profile " + b.Profile + ", as requested by " + b.By
 		if b.Disk != nil {
 			text += "; the profile may erase disk " + b.Disk.String()
@@ -148,7 +148,7 @@ func taskMoments(t *fleet.Task) []types.Moment {
 		mark(t.FinishedAt, "failed")
 	} else if t.Status == wire.StatusCompleted && t.Spec.OnlyErases() {
 		mark(t.FinishedAt, "erased")
-	} else if t.Status == wire.StatusCompleted {
+	} else if t.Status == wire.StatusCompleted && t.Spec.Profile == "" {
 		mark(t.FinishedAt, "written")
 	}
 	if t.CameUp != nil {

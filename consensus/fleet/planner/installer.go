@@ -1,0 +1,108 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// A setting reaches an installer only through a variable in its profile's templates. Any other setting is refused,
+// because the installer would drop it.
+
+// installer is a profile, with the text of its templates outside comments.
+type installer struct {
+	*planning.Profile
+	text string
+}
+
+func installerOf(p *planning.Profile) installer {
+	return installer{p, strings.ReplaceAll(strings.Join(activeLines(p.Templates), "\n"), " ", "")}
+}
+
+// uses reports whether the templates use one of the variables, in any format.
+func (p installer) uses(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		return strings.Contains(p.text, "{{"+name+"}}") || strings.Contains(p.text, "{{"+name+":")
+	})
+}
+
+// cannotCarry refuses a setting. fix is the flag that removes it, and variable is "" if no template can have it.
+func (p installer) cannotCarry(field, setting, variable, fix string) error {
+	if variable == "" {
+		return invalid(field, found("installer_lacks_setting", "profile", p.Name, "setting", setting, "fix", fix))
+	}
+	return invalid(field, found("installer_lacks_variable", "profile", p.Name, "setting", setting, "variable", "{{"+variable+"}}", "fix", fix))
+}
+
+// checkInstaller refuses the settings that cannot reach the installer. The machine may be nil, and need not have reported.
+func checkInstaller(in planning.Input) error {
+	if in.Profile == nil {
+		return nil // the rule refuses a missing profile
+	}
+	p, set := installerOf(in.Profile), in.Settings
+	hasNewName := in.Hostname != "" && in.Machine != nil && in.Hostname != in.Machine.Name
+	isMissing := func(key string) bool { return !answers.HasKey(p.Templates, key) }
+	switch {
+	case set.Mirror:
+		return p.cannotCarry("mirror", "a mirror", "", "--without mirror")
+	case len(set.Data) > 0:
+		return p.cannotCarry("data", "data disks", "", "--without data")
+	case set.EraseOthers != "":
+		return p.cannotCarry("erase_others", "erasing the other disks", "", "--without erase-others")
+	case set.KeepRoot:
+		return p.cannotCarry("keep_root_size", "a fixed root size", "", "--without keep-root-size")
+	case set.FastBoot:
+		return p.cannotCarry("fast_boot", "fast boot", "", "--without fast-boot")
+	case set.NetworkConfig != "":
+		return p.cannotCarry("network_config", "a network configuration file", "", "--without network-config")
+	case set.UserData != "" && !p.uses("user_data"):
+		return p.cannotCarry("user_data", "user data", "user_data", "--without user-data")
+	case hasNewName && !p.uses("name"):
+		return p.cannotCarry("hostname", "hostname "+in.Hostname, "name", "--without names")
+	case slices.ContainsFunc(set.SSHKeys, isMissing) && !p.uses("keys"):
+		return p.cannotCarry("ssh_keys", "the SSH keys", "keys", "--without ssh-keys")
+	case len(set.SSHKeys) == 0 && set.UserData == "" && p.uses("keys") && !answers.HasLogin(p.Templates):
+		return invalid("ssh_keys", found("installer_has_no_login", "profile", p.Name))
+	}
+	if err := p.checkForm(set.Network); err != nil || in.Machine == nil {
+		return err
+	}
+	_, err := p.linkFor(set.Network, in.Machine)
+	return err
+}
+
+// planInstaller chooses the disks, and for a task also fixes the values of the templates.
+func planInstaller(in planning.Input, spec spec) (wire.Plan, error) {
+	m, isTask := in.Machine, in.Settings.Profile != ""
+	err := checkEncryption(in)
+	if isTask {
+		err = cmp.Or(checkInstaller(in), err)
+	}
+	if err != nil {
+		return wire.Plan{}, err
+	}
+	spec.KeepRoot, spec.OldData = true, "" // LPMOS grows no partition, and mounts no data disk
+	plan, err := planProfile(m, spec, in.Image, in.Profile)
+	if err != nil || !isTask {
+		return plan, err
+	}
+	if in.Settings.OldData == settings.KeepData && ErasesKeptDisk(in, &plan) {
+		return wire.Plan{}, conflict(found("installer_erases_kept_data", "profile", in.Profile.Name, "machine", m.Name))
+	}
+	if m.Encrypted {
+		warn(&plan, found("installer_loses_encryption", "profile", in.Profile.Name))
+	}
+	if m.Inventory.Uplink != nil {
+		warn(&plan, found("installer_needs_netboot", "profile", in.Profile.Name))
+	}
+	p := installerOf(in.Profile)
+	if !slices.Contains(p.Variables, "up") {
+		note(&plan, found("installer_does_not_report", "profile", p.Name))
+	}
+	return plan, p.fixValues(&plan, in)
+}

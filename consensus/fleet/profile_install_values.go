@@ -1,0 +1,73 @@
+package fleet
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
+)
+
+// From LevelHistory on, the templates of a profile that erases can use the settings of its task. The rules know only
+// the names. The formats are vendor knowledge, which the planner has.
+
+// userDataFile is served beside a profile's answer files. None of those can have its name.
+const userDataFile = "_user-data"
+
+func installVariables() map[string]string {
+	return map[string]string{
+		"keys":           "the install's SSH keys for root, as authorized_keys lines",
+		"keys:FORMAT":    "the same keys in an installer's syntax, as in the built-in answer files",
+		"network:FORMAT": "the install's network settings in an installer's syntax, for DHCP or a static IP",
+		"user_data":      "the URL of the install's user data",
+		"search":         "the install's DNS search domains, separated by commas",
+		"mtu":            "the install's MTU, by default 1500",
+	}
+}
+
+func isInstallVariable(name string) bool {
+	kind, format, hasFormat := strings.Cut(name, ":")
+	if hasFormat {
+		return format != "" && (kind == "keys" || kind == "network")
+	}
+	return name == "keys" || name == "user_data" || name == "search" || name == "mtu"
+}
+
+// CheckFormats refuses the formats of variables that this build cannot write. No rule calls it.
+func CheckFormats(p *Profile) error {
+	var networks []string
+	for _, name := range p.variableNames() {
+		if !isInstallVariable(name) || !strings.Contains(name, ":") {
+			continue
+		}
+		if err := answers.Check(name); err != nil {
+			return invalid("answers", "profile %s: %v", p.Name, err)
+		}
+		if format, ok := strings.CutPrefix(name, "network:"); ok {
+			networks = append(networks, format)
+		}
+	}
+	if err := answers.CheckTogether(networks); err != nil {
+		return invalid("answers", "profile %s: %v", p.Name, err)
+	}
+	return nil
+}
+
+// WithPlan returns the values for a task, which come from its plan and not from the machine's record. No rule calls it.
+func (v Values) WithPlan(plan *wire.Plan) Values {
+	v.plan, v.keys = plan, answers.Keys
+	return v
+}
+
+func (v Values) installValue(name string) (string, error) {
+	kind, format, _ := strings.Cut(name, ":")
+	switch {
+	case v.plan == nil:
+		return "", errors.New("only an install has this value; use lpmos install --profile")
+	case kind == "keys":
+		return v.keys(format, v.plan.FirstBoot.SSHKeys)
+	case kind == "user_data":
+		return v.Node + AnswerPath + v.Token + "/" + userDataFile, nil
+	}
+	return strings.ReplaceAll(v.plan.FirstBoot.Values[name], "{{mac}}", v.MAC), nil
+}
