@@ -173,7 +173,7 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 		Args:    "url={{answers}}preseed.cfg", Answers: []fleet.AnswerFile{{Name: "preseed.cfg", Text: "disk {{disk}} for {{name}}, up {{up}}"}}}})
 	var plan wire.Plan
 	var err error
-	node.View(func(s *fleet.State) { plan, err = s.ProfilePlan(m, s.Profile("d-i"), "") })
+	node.View(func(s *fleet.State) { plan, err = s.BootPlan(m, s.Profile("d-i"), &fleet.NextBoot{}) })
 	if err != nil {
 		t.Fatal(err)
 	}

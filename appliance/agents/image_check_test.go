@@ -57,7 +57,7 @@ func TestAProfileThatErasesWaitsForItsFiles(t *testing.T) {
 	p := r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "d-i", Kind: fleet.ProfileKernel, Erases: true,
 		Kernel: &fleet.ProfileFile{Name: "linux", Digest: strings.Repeat("aa", 32), SizeBytes: 9}}}).(*fleet.Profile)
 	m := r.c.state.MachineByMAC(mac)
-	plan, err := r.c.state.ProfilePlan(m, p, "")
+	plan, err := r.c.state.BootPlan(m, p, &fleet.NextBoot{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -188,7 +188,7 @@ func TestAProfileThatTakesTwoDisksNamesBoth(t *testing.T) {
 	r.must(RaiseLevel{Level: LevelRacks})
 	r.refused(Invalid, raid)
 	r.must(RaiseLevel{Level: Level}, raid, report("boot-0", withDebian(sda())))
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); ErrorCode(err) != Conflict {
+	if _, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{}); ErrorCode(err) != Conflict {
 		t.Errorf("with one disk: %v", err)
 	}
 	r.must(report("boot-1", withDebian(sda()), second))
@@ -239,7 +239,7 @@ func TestNoApprovalErasesTheStorageOfAProtectedMachine(t *testing.T) {
 	lun.Transport = "fc"
 	r := rackRig(t, 0)
 	r.must(installer(), rackReport(0, lun), rackReport(1, lun), ProtectMachine{MachineID: "m1", Protected: true})
-	plan, err := r.s.ProfilePlan(r.machine("m0"), r.s.Profile("d-i"), lun.Serial)
+	plan, err := r.s.BootPlan(r.machine("m0"), r.s.Profile("d-i"), &NextBoot{Disk: lun.Serial})
 	if err != nil {
 		t.Fatal(err)
 	}

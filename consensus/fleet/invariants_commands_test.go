@@ -228,7 +228,7 @@ func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 	b := AskBoot{ID: "b" + fresh, Restart: rapid.Bool().Draw(t, "restart"), MachineID: machine, Profile: rapid.SampledFrom([]string{"rescue", "d-i"}).Draw(t, "profile"), Token: "boot-" + fresh,
 		By: rapid.SampledFrom([]string{"ann", "ann", "bob"}).Draw(t, "by")}
 	if p := r.s.Profile(b.Profile); p != nil && p.Erases && m != nil {
-		if plan, err := r.s.ProfilePlan(m, p, ""); err == nil {
+		if plan, err := r.s.BootPlan(m, p, &NextBoot{}); err == nil {
 			b.Approve = &Decision{PlanHash: plan.Hash(), ConfirmSerial: Confirm(&plan)}
 		}
 	}

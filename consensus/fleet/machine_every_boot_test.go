@@ -137,7 +137,7 @@ func TestADiskWithoutAWWNIsNamedByItsPlace(t *testing.T) {
 	d.WWN, d.Transport, d.Path = "", "nvme", "pci-0000:03:00.0-nvme-1"
 	r := reported(t)
 	r.must(RaiseLevel{Level: LevelRacks}, report("boot-2", d))
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); err == nil {
+	if _, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{}); err == nil {
 		t.Error("there is a plan that older nodes would refuse")
 	}
 	r.must(RaiseLevel{Level: LevelConsent})
@@ -150,7 +150,7 @@ func TestADiskWithoutAWWNIsNamedByItsPlace(t *testing.T) {
 	other := d
 	other.Name, other.Serial = "sdb", "DISK-B"
 	r.must(report("boot-4", d, other))
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), "DISK-A"); err == nil {
+	if _, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{Disk: "DISK-A"}); err == nil {
 		t.Error("a place that two disks claim names one of them")
 	}
 }

@@ -35,7 +35,7 @@ func ask(profile string) AskBoot {
 // askErase is ask with approval of the current plan.
 func (r *rig) askErase(by string) AskBoot {
 	r.t.Helper()
-	plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), "")
+	plan, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -285,7 +285,7 @@ func TestWhatErasedOnceErasesAgainAfterALook(t *testing.T) {
 	again := r.askErase("ann")
 	again.ID, again.Token = "b2", "tok2"
 	r.must(TakeBoot{MAC: mac1, ID: "b1"})
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "boot the agent first: profile d-i may have changed the disk") {
+	if _, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{}); ErrorCode(err) != Conflict || !strings.Contains(err.Error(), "boot the agent first: profile d-i may have changed the disk") {
 		t.Errorf("there is a plan, or none for this: %v", err)
 	}
 	if err := r.refused(Conflict, again); !strings.Contains(err.Message, "boot the agent first") {
@@ -343,7 +343,7 @@ func TestTheAgentIsBootedForALook(t *testing.T) {
 		t.Errorf("the audit says %q", records[0].What)
 	}
 	r.bootsAt(BootLocal)
-	if _, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), ""); err != nil {
+	if _, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{}); err != nil {
 		t.Error(err)
 	}
 	r.must(func() AskBoot { l := look; l.ID, l.Token = "b3", "tok3"; return l }())

@@ -35,7 +35,6 @@ func isInstallVariable(name string) bool {
 
 // CheckFormats refuses the formats of variables that this build cannot write. No rule calls it.
 func CheckFormats(p *Profile) error {
-	var networks []string
 	for _, name := range p.variableNames() {
 		if !isInstallVariable(name) || !strings.Contains(name, ":") {
 			continue
@@ -43,12 +42,6 @@ func CheckFormats(p *Profile) error {
 		if err := answers.Check(name); err != nil {
 			return invalid("answers", "profile %s: %v", p.Name, err)
 		}
-		if format, ok := strings.CutPrefix(name, "network:"); ok {
-			networks = append(networks, format)
-		}
-	}
-	if err := answers.CheckTogether(networks); err != nil {
-		return invalid("answers", "profile %s: %v", p.Name, err)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func TestAProfilesPlanHasEveryDiskThatItMayErase(t *testing.T) {
 		"ignoredisk --only-use={{disk}}\nzerombr\nclearpart --all\n": {[]string{"DISK-A"}, 3},
 	} {
 		r, _ := withKickstart(t, kickstart)
-		plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), "")
+		plan, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +94,7 @@ func TestAPreseedThatRemovesArraysNeedsEveryMemberApproved(t *testing.T) {
 		profile.Profile.Answers[0].Text = c.preseed
 		r := newRig(t)
 		r.must(RaiseLevel{Level: Level}, profile, currentReport("boot-1", slices.Concat(disks, c.more)...))
-		plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("d-i"), c.chosen)
+		plan, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("d-i"), &NextBoot{Disk: c.chosen})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

@@ -237,7 +237,7 @@ func TestAProfileIsApprovedInAdvanceAndNothingAfterIt(t *testing.T) {
 	boot := func(restart bool, found wire.Contents) (*rig, error) {
 		r := installedAt(t, LevelRacks)
 		r.must(PutProfile{Profile: Profile{Name: "setup", Kind: ProfileScript, Script: "#!ipxe\nexit\n", Erases: true}})
-		plan, err := r.s.ProfilePlan(r.machine("m1"), r.s.Profile("setup"), "")
+		plan, err := r.s.BootPlan(r.machine("m1"), r.s.Profile("setup"), &NextBoot{})
 		if err != nil {
 			t.Fatal(err)
 		}

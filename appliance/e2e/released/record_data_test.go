@@ -286,7 +286,7 @@ func recordData(t *testing.T, out, version string) {
 	rival(51)
 	boot := func(i int) fleet.Body {
 		s, m := state(), fmt.Sprint("m", i)
-		plan := need(s.ProfilePlan(s.Machine(m), s.Profile("d-i"), "DISK", "SECOND"))
+		plan := need(s.BootPlan(s.Machine(m), s.Profile("d-i"), &fleet.NextBoot{Disk: "DISK", AlsoDisks: []string{"SECOND"}}))
 		return fleet.AskBoot{ID: "b-" + m, MachineID: m, Profile: "d-i", Token: "up-" + m, Disk: "DISK", AlsoDisks: []string{"SECOND"},
 			Approve: &fleet.Decision{PlanHash: plan.Hash(), ConfirmSerial: "DISK"}}
 	}
