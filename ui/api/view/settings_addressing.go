@@ -61,7 +61,13 @@ func withParts(text string, parts []string) string {
 
 // InstallPlan returns the plan that installed the machine's OS, or nil if its task was deleted.
 func InstallPlan(st *fleet.State, m *fleet.Machine) *wire.Plan {
-	t := st.Task(m.Installed.TaskID)
+	var t *fleet.Task
+	switch {
+	case m.Installed != nil:
+		t = st.Task(m.Installed.TaskID)
+	case m.LastBoot != nil: // an installer's OS has not reported
+		t = st.Task(m.LastBoot.TaskID)
+	}
 	if t == nil {
 		return nil
 	}
