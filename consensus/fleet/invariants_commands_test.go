@@ -115,6 +115,10 @@ func anyBody(t *rapid.T, r *rig) Body {
 		b := create("t" + fresh)
 		b.Restart = rapid.Bool().Draw(t, "restart")
 		b.TargetMAC = rapid.SampledFrom(macs).Draw(t, "mac")
+		if r.s.level >= LevelHistory && r.s.Profile("d-i") != nil && rapid.Bool().Draw(t, "installer") {
+			b.Spec = Spec{Settings: Settings{Profile: "d-i"}, Hostname: "web1"}
+			b.InAdvance = rapid.Bool().Draw(t, "in advance")
+		}
 		if rapid.Bool().Draw(t, "at once") {
 			b.Approve = &Decision{PlanHash: hash, By: "ann"}
 		}
@@ -218,6 +222,9 @@ func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 	case 3:
 		return LapseBoot{MachineID: machine, ID: wish}
 	case 4:
+		if m != nil && r.s.OpenTask(m).hasOpenInstaller() {
+			wish = r.s.OpenTask(m).runID()
+		}
 		return TakeBoot{MAC: rapid.SampledFrom([]string{mac1, mac2}).Draw(t, "mac"), ID: wish,
 			UUIDs: rapid.SampledFrom([][]string{nil, {uuid1}, {uuid2}}).Draw(t, "firmware's uuid")}
 	case 5:

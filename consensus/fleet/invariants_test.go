@@ -134,7 +134,10 @@ func checkInvariants(t *rapid.T, s *State) {
 			checkErased(t, m, task)
 		}
 		mayBoot := m != nil && !m.Unfinished && !task.IsErasing() // an erase may spare the system
-		if task.Status == wire.StatusInstalling && (m == nil || mayBoot || task.InstallBootID != m.BootID) {
+		if task.InstallerRuns() && (m == nil || m.Installed != nil || m.LastBoot == nil || m.LastBoot.TaskID != task.ID) {
+			t.Fatalf("the installer of task %s runs on %+v", task.ID, m)
+		}
+		if task.Status == wire.StatusInstalling && !task.InstallerRuns() && (m == nil || mayBoot || task.InstallBootID != m.BootID) {
 			t.Fatalf("task %s is installing in boot %s of %+v", task.ID, task.InstallBootID, m)
 		}
 	}

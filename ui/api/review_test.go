@@ -115,6 +115,9 @@ var reviewPaths = map[string]struct {
 	"profile": {review: func(r reviewRack) reviewOfMachine {
 		return r.reviewOfPreview("GET /machines/m0/boot?profile=ks", "")
 	}},
+	"installer": {review: func(r reviewRack) reviewOfMachine {
+		return r.reviewOfMany("POST /batches/plan", `{"machines":["m0"],"restart":true,"settings":{"profile":"ks"},"without":["network"]}`)
+	}},
 	"pool": {
 		prepare: func(r reviewRack) { r.ask("PUT /pools/lab", `{"machines":["m0"]}`, 200) },
 		review:  func(r reviewRack) reviewOfMachine { return r.reviewOfMany("GET /pools/lab/review", "") },
@@ -128,7 +131,7 @@ var reviewSituations = map[string]struct {
 	refuse, areUnaffected []string
 	doubtsDisks           bool
 }{
-	"ID conflict": {says: "ID conflict", refuse: []string{"install", "erase", "waiting batch", "profile", "pool"},
+	"ID conflict": {says: "ID conflict", refuse: []string{"install", "erase", "waiting batch", "profile", "installer", "pool"},
 		arise: func(r reviewRack) {
 			twin := reviewReport(2, "first")
 			twin.Inventory.System.UUID = reviewReport(0, "").Inventory.System.UUID
@@ -158,13 +161,13 @@ var reviewSituations = map[string]struct {
 	"restore": {says: "restored or recovered", doubtsDisks: true, arise: func(r reviewRack) {
 		r.propose(fleet.RaiseEpoch{Reason: "restored from a backup"})
 	}},
-	"duplicate address": {says: "ser1 also has IP address 10.1.0.5", areUnaffected: []string{"erase", "profile", "pool"},
+	"duplicate address": {says: "ser1 also has IP address 10.1.0.5", areUnaffected: []string{"erase", "profile", "installer", "pool"},
 		arise: func(r reviewRack) { r.ask("PUT /machines/m1", `{"address":"10.1.0.5/24"}`, 200) }},
 	"blocked address": {says: "lpmos lease release 10.9.0.5", arise: reviewRack.blockAddress,
-		refuse: []string{"install", "waiting batch", "task", "preview", "profile"}, areUnaffected: []string{"erase", "pool"}},
-	"out of service": {says: "out of service", refuse: []string{"install", "erase", "waiting batch", "task", "preview", "profile", "pool"},
+		refuse: []string{"install", "waiting batch", "task", "preview", "profile", "installer"}, areUnaffected: []string{"erase", "pool"}},
+	"out of service": {says: "out of service", refuse: []string{"install", "erase", "waiting batch", "task", "preview", "profile", "installer", "pool"},
 		arise: func(r reviewRack) { r.ask("PUT /machines/m0", `{"out_of_service":"fan"}`, 200) }},
-	"assigned preset": {says: "ignores the machine's assigned preset", areUnaffected: []string{"erase", "profile", "pool"},
+	"assigned preset": {says: "ignores the machine's assigned preset", areUnaffected: []string{"erase", "pool"},
 		arise: func(r reviewRack) {
 			r.ask("PUT /presets/db", `{"image":"tiny"}`, 200)
 			r.ask("PUT /machines/m0", `{"preset":"db"}`, 200)

@@ -15,6 +15,9 @@ import (
 
 // An installer configures the boot NIC, with DHCP or one IPv4 address.
 
+// bootNIC is replaced by the MAC of whichever NIC boots the installer.
+const bootNIC = "{{mac}}"
+
 // checkForm refuses the parts of a form, which may be nil, that no installer takes.
 func (p installer) checkForm(f *settings.NetworkForm) error {
 	switch {
@@ -37,16 +40,19 @@ func (p installer) checkForm(f *settings.NetworkForm) error {
 // linkFor returns the network of the installed OS, or refuses a value that the templates would leave out.
 func (p installer) linkFor(f *settings.NetworkForm, m *planning.Machine) (wire.Link, error) {
 	if f == nil {
-		return wire.Link{DHCP: true}, nil
+		return wire.Link{DHCP: true, MAC: bootNIC}, nil
 	}
 	links, err := addressingOf(f, m)
 	if err != nil {
 		return wire.Link{}, err
 	}
 	link := links[0]
-	link.MTU = cmp.Or(f.MTU, f.LinkMTU)
-	if p.uses("network") {
-		return link, nil
+	link.MAC, link.MTU = bootNIC, cmp.Or(f.MTU, f.LinkMTU)
+	if formats := p.networkFormats(); len(formats) > 0 {
+		err := answers.Covers(formats, link)
+		if err == nil || !p.uses("static_address") {
+			return link, p.refuseFormat(err, m)
+		}
 	}
 	isOtherRoute := func(r wire.LinkRoute) bool { return !r.IsDefault() }
 	switch {
@@ -108,7 +114,6 @@ func (p installer) fixValues(plan *wire.Plan, in planning.Input) error {
 	if err != nil {
 		return err
 	}
-	link.MAC = "{{mac}}" // with DHCP, whichever NIC boots
 	record := *m
 	if f != nil {
 		network, err := planNetwork(f, m, in.Image)
@@ -156,6 +161,7 @@ func (p installer) fixValues(plan *wire.Plan, in planning.Input) error {
 	return nil
 }
 
+// refuseFormat words an error of package answers, which may be nil.
 func (p installer) refuseFormat(err error, m *planning.Machine) error {
 	unsupported, ok := errors.AsType[*answers.Unsupported](err)
 	if !ok {
@@ -165,17 +171,21 @@ func (p installer) refuseFormat(err error, m *planning.Machine) error {
 	return invalid("network", found("installer_refuses_value", "profile", p.Name, "setting", setting, "reason", unsupported.Reason, "fix", fix))
 }
 
-func (p installer) needsStatic() bool {
-	return slices.ContainsFunc(p.Variables, func(name string) bool {
-		format, isNetwork := strings.CutPrefix(name, "network:")
-		return isNetwork && answers.NeedsStatic(format)
-	})
+func (p installer) networkFormats() (formats []string) {
+	for _, name := range p.Variables {
+		if format, isNetwork := strings.CutPrefix(name, "network:"); isNetwork && p.uses(name) {
+			formats = append(formats, format)
+		}
+	}
+	return formats
 }
+
+func (p installer) needsStatic() bool { return slices.ContainsFunc(p.networkFormats(), answers.NeedsStatic) }
 
 // WithRecordedAddress returns the input with the address in the machine's record as a static IP, if nothing else was
 // asked for, and the installer would otherwise make a static IP of its DHCP lease.
 func WithRecordedAddress(in planning.Input) (_ planning.Input, isWanted bool) {
-	if in.Settings.Network != nil || in.Machine.Address == "" || !(installer{Profile: in.Profile}).needsStatic() {
+	if in.Settings.Network != nil || in.Machine.Address == "" || !installerOf(in.Profile).needsStatic() {
 		return in, false
 	}
 	in.Settings.Network = &settings.NetworkForm{Static: true}
