@@ -56,6 +56,7 @@ func checkAnySequence(t *testing.T, rt *rapid.T) {
 			seen.see(ev)
 			question = question || ev.Type == EventMachine && (ev.Machine.IDConflict != "" || ev.Machine.Doubled.Equal(r.at) ||
 				ev.Machine.NotBooted != nil && ev.Machine.NotBooted.Since.Equal(r.at))
+			question = question || (ev.Task.hasOpenInstaller() && ev.Task.Status == wire.StatusNeedsReview)
 		}
 		if err != nil && ErrorCode(err) == "" {
 			rt.Fatalf("%s: %v is no refusal", commandType(b), err)

@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -45,17 +46,14 @@ func TestOnlyAReplacedNICIsAWarning(t *testing.T) {
 	}
 }
 
-func TestAnInstallersReviewNamesUnusedSettings(t *testing.T) {
-	r := newBatchRack(t, 1)
-	review := func(answers string, want ...string) {
-		t.Helper()
-		r.ask("POST /profiles", types.ProfileRequest{Name: "os", Replace: true, Kind: "script", Script: "#!ipxe\nchain {{answers}}a",
-			Answers: []fleet.AnswerFile{{Name: "a", Text: answers}}}, 201)
-		r.ask("GET /machines/m0/boot?profile=os", "", 200, want...)
+func TestAnInstallersReviewWarnsOfAnswersWithoutALogin(t *testing.T) {
+	r := newReviewRack(t)
+	for text, warns := range map[string]bool{"rootpw --lock": true, "rootpw secret": false, "machine: {}": false} {
+		r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "os", Kind: fleet.ProfileScript, Script: "#!ipxe\n", Erases: true,
+			Answers: []fleet.AnswerFile{{Name: "a", Text: text}}}})
+		got := r.reviewOfPreview("GET /machines/m0/boot?profile=os", "").text
+		if strings.Contains(got, "no SSH key or password") != warns {
+			t.Errorf("%s: got %s, want a warning: %t", text, got, warns)
+		}
 	}
-	review("dhcp", "plan_hash", "!--ssh-keys", "!DHCP server")
-	r.propose(fleet.PutPreset{Preset: fleet.Preset{Name: "base", Default: true, Settings: fleet.Settings{SSHKeys: []string{teamKey}}}})
-	r.ask("PUT /machines/m0", `{"address":"192.0.2.5/24"}`, 200)
-	review("dhcp", "--ssh-keys", "DHCP server")
-	review("{{static_address}} "+teamKey, "plan_hash", "!--ssh-keys", "!DHCP server")
 }

@@ -121,8 +121,8 @@ func TestAMachineIsAskedToBootAProfile(t *testing.T) {
 	p.wants(200, "after its disks are verified", "oli", "POST", path, word(seen["plan_hash"], "2-D1"))
 	w := p.ask("oli", "GET", "/api/v1/machines/m-02", "")
 	var token string
-	p.node.Cluster.View(func(st *fleet.State) { token = st.Machine("m-02").NextBoot.Token })
-	if token == "" || strings.Contains(w.Body.String(), token) || !strings.Contains(w.Body.String(), "oli requested a one-time boot into d-i") {
+	p.node.Cluster.View(func(st *fleet.State) { token = st.OpenTask(st.Machine("m-02")).PhoneToken })
+	if token == "" || strings.Contains(w.Body.String(), token) || !strings.Contains(w.Body.String(), `"next_boot":{"profile":"d-i","erases":true,"by":"oli"`) {
 		t.Errorf("the machine tells its token or not who asked: %s", w.Body)
 	}
 }

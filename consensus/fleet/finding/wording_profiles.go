@@ -10,6 +10,7 @@ var aboutProfiles = Wording{
 	"installer_lacks_setting":    "profile {profile} cannot apply {setting}, because installers do not support that|; to install without it, use {fix}",
 	"installer_lacks_variable":   "profile {profile} cannot apply {setting}, because its templates do not use {variable}|; add that variable, or install without the setting by using {fix}",
 	"installer_loses_encryption": "the machine is encrypted, but LPMOS does not encrypt what profile {profile} installs",
+	"installer_may_lack_login":   "the answer files of profile {profile} have no SSH key or password|; add {{{{keys}} to them to use the keys of a preset",
 	"installer_needs_netboot":    "the agent was started without PXE, but profile {profile} starts only if the machine boots from the network",
 	"installer_refuses_value":    "profile {profile} cannot apply {setting}, because {reason}|; change the network settings, or use {fix}",
 	"never_uses_disk_variable":   "it never uses {{{{disk}}|; to keep the other disks, limit the installer to {{{{disk}} in its answer file",
