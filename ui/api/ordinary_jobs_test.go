@@ -7,7 +7,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func galleryRack(t *testing.T) batchRack {
