@@ -154,16 +154,16 @@ func (b *bench) timeProfile(profile map[string]any, start, end string, limit tim
 }
 
 // serve starts a web server beside the node, so that it is reached over the same link, and returns its URL.
-func (b *bench) serve(handler http.Handler) string {
-	node := b.state().Nodes[0]
-	namespace := open(b.t, fmt.Sprintf("/proc/%d/ns/net", node.PID))
+func (r *rack) serve(handler http.Handler) string {
+	node := r.state().Nodes[0]
+	namespace := open(r.t, fmt.Sprintf("/proc/%d/ns/net", node.PID))
 	var listener net.Listener
-	b.do(netns.Do(namespace, func() (err error) {
+	r.do(netns.Do(namespace, func() (err error) {
 		listener, err = net.Listen("tcp", node.IP+":0")
 		return err
 	}))
 	server := &http.Server{Handler: handler}
 	go server.Serve(listener)
-	b.t.Cleanup(func() { server.Close() })
+	r.t.Cleanup(func() { server.Close() })
 	return "http://" + listener.Addr().String()
 }

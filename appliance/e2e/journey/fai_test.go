@@ -38,16 +38,16 @@ curl -fsS ${answers}boot_order.sh | chroot $target sh
 `,
 }
 
-// faiAnswers use two parts of the built-in answer files: the preseed's late_command, which installs the SSH key
-// and the first-boot report, and the script that restores the boot order.
-func faiAnswers(t *testing.T, key sshKey) map[string]string {
-	preseed, err := debian.Preseed("http://mirror.invalid/debian", "", []string{key.public})
+// faiAnswers use two parts of the built-in answer files: the commands of the preseed that install the first-boot
+// report, and the script that restores the boot order.
+func faiAnswers(t *testing.T) map[string]string {
+	preseed, err := debian.Preseed("http://mirror.invalid/debian", "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lateCommand := regexp.MustCompile(`(?m)^d-i preseed/late_command string ((?:.*\\\n)*.*)`).FindStringSubmatch(preseed)
-	if lateCommand == nil {
-		t.Fatalf("the preseed has no late_command:\n%s", preseed)
+	report := regexp.MustCompile(`(?s)printf '\[Unit\].*systemctl enable lpmos-up`).FindString(preseed)
+	if report == "" {
+		t.Fatalf("the preseed installs no first-boot report:\n%s", preseed)
 	}
 	bootOrder, err := os.ReadFile(filepath.Join(repository(t), "images/installer/boot_order.sh"))
 	if err != nil {
@@ -64,12 +64,38 @@ primary / 512- ext4 rw
 echo {{name}} >/target/etc/hostname
 in-target efibootmgr --create --disk $(readlink -f {{disk}}) --part 1 --label FAI --loader '\vmlinuz' \
   --unicode "initrd=initrd.img root=UUID=$(findmnt -no UUID /target) rw console=ttyS0,115200 no_timer_check norandmaps"
-` + lateCommand[1] + "\n",
+install -d -m 700 /target/root/.ssh
+cat >/target/root/.ssh/authorized_keys <<'END'
+{{keys}}
+END
+rm /target/etc/systemd/network/dhcp.network
+cat >/target/etc/systemd/network/static.network <<'END'
+[Match]
+MACAddress={{mac}}
+[Network]
+Address={{static_address}}/{{prefix}}
+Gateway={{gateway}}
+DNS={{dns}}
+END
+` + report + "\n",
 	}
 }
 
+// The static network of the installers' tests. The address is outside the node's DHCP range.
+const staticAddress, staticGateway, staticDNS = "10.77.0.42", "10.77.0.254", "10.77.0.53"
+
+// declareStaticMachine puts the name, the address and the second disk into the machine's record, and everything else
+// into the default preset. Installers take the first disk by default.
+func (r *rack) declareStaticMachine(m lab.MachineState, name string, key sshKey) {
+	id := r.machineOf(m.MAC).ID
+	r.run(r.lpmos("machine", "rename", id, name))
+	r.run(r.lpmos("machine", "set", id, "--address", staticAddress+"/24", "--disk", m.Disks[1].Serial))
+	r.run(r.lpmos("preset", "add", "site", "--default", "--ssh-keys", key.file+".pub",
+		"--static", "--gateway", staticGateway, "--dns", staticDNS))
+}
+
 // A real installer runs to its end on the approved disk. The machine then boots from the network first, is sent
-// to that disk, reports its first boot and accepts the SSH key.
+// to that disk, reports its first boot without DHCP, and accepts the preset's SSH key.
 //
 //tier:full-debian
 func TestFAIAsABootProfileEndsInALogin(t *testing.T) {
@@ -92,17 +118,15 @@ func TestFAIAsABootProfileEndsInALogin(t *testing.T) {
 	r.do(shell(`tar -C "$1/config" -cf "$1/config.tar" .`, dir))
 	add := []string{"profile", "add", "fai", "--kernel", live + "/vmlinuz", "--initrd", live + "/initrd.img",
 		"--file", live + "/root.squashfs", "--file", dir + "/config.tar", "--args", faiArgs}
-	for name, content := range faiAnswers(t, key) {
+	for name, content := range faiAnswers(t) {
 		add = append(add, "--answer", write(name, content))
 	}
 	r.run(r.lpmos(add...))
 
-	// FAI's default is the first disk.
 	kept, approved := m.Disks[0], m.Disks[1]
 	keptBefore := hashFile(t, kept.Path)
-	id := r.machineOf(m.MAC).ID
-	r.run(r.lpmos("machine", "rename", id, "fai-01"))
-	r.run(r.lpmos("machine", "boot", id, "fai", "--disk", approved.Serial, "--expect-serial", approved.Serial, "--yes"))
+	r.declareStaticMachine(m, "fai-01", key)
+	installed := r.start(r.lpmos("install", "fai-01", "--profile", "fai", "--confirm", "1", "--wait"))
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the whole console:\n%s", r.said(m.Name, 0))
@@ -121,20 +145,25 @@ func TestFAIAsABootProfileEndsInALogin(t *testing.T) {
 	}
 	r.await("the OS reports its first boot", func() bool {
 		var is profiled
-		r.mustCall("GET", "/api/v1/machines/"+id, nil, &is)
+		r.mustCall("GET", "/api/v1/machines/fai-01", nil, &is)
 		return is.Phase == "installed" && is.LastBoot.CameUp != nil
 	})
+	installed()
 
-	guest := "root@" + r.machineOf(m.MAC).Addresses[m.MAC]
+	guest := "root@" + staticAddress
+	// The last grep counts default routes through staticGateway, which /proc has in reversed hexadecimal.
 	var got []byte
 	r.await("root can log in", func() bool {
 		var err error
 		got, err = r.ssh(key, "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", guest,
-			`hostname; lsblk -ndo SERIAL /dev/$(lsblk -no PKNAME $(findmnt -no SOURCE /)); ls /var/log/fai`).Output()
+			`hostname; lsblk -ndo SERIAL /dev/$(lsblk -no PKNAME $(findmnt -no SOURCE /)); ls /var/log/fai
+			echo leases: $(ls /run/systemd/netif/leases); grep -h ^DNS=. /run/systemd/netif/links/*
+			grep -c '00000000.FE004D0A' /proc/net/route; true`).Output()
 		return err == nil
 	})
-	if want := "fai-01\n" + approved.Serial + "\nfai-01\nlocalhost\n"; string(got) != want {
-		t.Errorf("the hostname, the root's disk and FAI's logs are %q, want %q", got, want)
+	want := "fai-01\n" + approved.Serial + "\nfai-01\nlocalhost\nleases:\nDNS=" + staticDNS + "\n1\n"
+	if string(got) != want {
+		t.Errorf("the hostname, the root's disk, FAI's logs and the network are %q, want %q", got, want)
 	}
 	r.do(r.c.PowerOff(r.ctx, m.Name))
 	order := bootOrder(t, m)

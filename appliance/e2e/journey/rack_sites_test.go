@@ -2,6 +2,7 @@ package journey
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -71,9 +72,11 @@ func withDefault(args []string, flag, value string) []string {
 }
 
 // startFleet runs simulated machines with BMCs until the test ends.
-func (r *rack) startFleet(args ...string) {
+func (r *rack) startFleet(args ...string) { r.startFleetWithOutput(testWriter{r.t}, args...) }
+
+func (r *rack) startFleetWithOutput(out io.Writer, args ...string) {
 	cmd := r.lpmos(append(r.simCommand(args...), "--bmc")...)
-	cmd.Stdout = testWriter{r.t}
+	cmd.Stdout = out
 	wait := r.start(cmd)
 	r.t.Cleanup(func() {
 		r.do(cmd.Process.Signal(os.Interrupt))
