@@ -17,13 +17,14 @@ import (
 
 // rackCommand is a node in memory with the image tiny and no machines. Machine N is one digit.
 //
-//	rack                 start it: anna is signed in at port 8080, and olga at 8081
+//	rack                 start it: anna is signed in at port 8080, olga at 8081 and omar at 8082
 //	rack blank N…        machines report MAC 52:54:00:00:07:0N, serial SN-N and the blank disk DISK-N
 //	rack secure N…       the same, with Secure Boot on
 //	rack used N…         the same, with Debian on the disk
 //	rack new|secondhand N… as blank and used, but they can be erased, and the second disk of a new one is blank too
 //	rack files N…        the same, with the disks of apitest.FileServerDisks
 //	rack shelf N…        as files, with 26 disks that all hold data
+//	rack wwns            from now on, their disks have WWNs, which an installer needs
 //	rack ready           the image debian-13 is added, which is ready for a mirror
 //	rack loses N…        their systems report that disk SSD-N-2 is gone
 //	rack leaves N…       they leave the agent for their own disks
@@ -36,6 +37,7 @@ import (
 //	rack writes N…       they finish their approved installs, and report nothing
 //	rack hangs N…        they finish them, and stay silent after their fast boots
 //	rack fails N…        their approved installs fail
+//	rack starts|reports|stalls|hesitates|loops N… see installerMachine
 //	rack watch NAME ARGS… let "lpmos ARGS…" run; watched NAME sees both its outputs, and "exit CODE"
 func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	node := ts.Value(fleetKey{}).(*apitest.Node)
@@ -47,6 +49,11 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 		do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Sector: 512}})
 		serveFleet(ts, node, "127.0.0.1:8080", apitest.Anna)
 		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", UserID: "u-olga", Role: people.Admin})
+		serveFleet(ts, node, "127.0.0.1:8082", auth.Caller{Name: "omar", UserID: "u-omar", Role: people.Admin})
+		return
+	}
+	if args[0] == "wwns" {
+		ts.Setenv("RACK_WWNS", "yes")
 		return
 	}
 	if args[0] == "ready" {
@@ -76,6 +83,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
+			if ts.Getenv("RACK_WWNS") != "" {
+				inv.Disks[0].WWN = "naa.5000c500a0b1c20" + n
+				inv.Disks[1].WWN = "naa.5000c500a0b1c21" + n
+			}
 			inv.NICs = []wire.NIC{{Name: "eno1", MAC: mac, Link: true, Boot: true}}
 			if args[0] == "new" {
 				inv.Disks[1].Contents = wire.Contents{}
@@ -108,6 +119,8 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(fleet.NoteBMCAccount{SessionHash: session, Result: result})
 		case "reads", "ails", "tests", "flunks":
 			checkedMachine(ts, node, args[0], n)
+		case "starts", "reports", "stalls", "hesitates", "loops":
+			installerMachine(ts, node, args[0], mac)
 		case "loses":
 			var m *fleet.Machine
 			node.Cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })

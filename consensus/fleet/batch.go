@@ -278,7 +278,11 @@ func (b *Batch) Summary() string {
 		add(StepWritten, "starting")
 		addCount(b.Count(StepUp)-b.countResults(UserDataFailed, StepUp)-b.countResults(UserDataRunning, StepUp), "up")
 	}
-	addCount(b.countUnheard(), "installed but no first boot reported")
+	if strings.HasPrefix(b.Image, "profile ") && !strings.Contains(b.Image, ",") { // as in Settings.Source
+		addCount(b.countUnheard(), "handed over to an installer that does not report")
+	} else {
+		addCount(b.countUnheard(), "installed but no first boot reported")
+	}
 	addCount(b.countResults(UserDataRunning, StepSilent, StepUp), "still running user data")
 	addCount(b.countResults(UserDataFailed, StepUp), "with failed user data")
 	add(StepFailed, "failed")

@@ -121,6 +121,9 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.Reason = view.WithApproval(v.Reason, nil, st.Task(item.TaskID))
 	}
 	v.DisplayState = view.BatchItemState(&v, st)
+	if t := st.Task(item.TaskID); v.NoReport && t.Spec.Profile != "" {
+		v.DisplayState, v.Reason = "handed over", "profile "+t.Spec.Profile+" does not report; check the console"
+	}
 	if isCancelledUntouched(st, b, i) {
 		v.Cancelled, v.DisplayState = true, "cancelled"
 	}

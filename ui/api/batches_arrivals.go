@@ -93,13 +93,12 @@ func (s *Server) reviewArrivals(ctx context.Context, d *batchDraft, req types.Ba
 		return &reviewOut{v}, nil
 	}
 	spec := fleet.SpecOf(d.settings)
-	image, err := s.imageNamed(spec.Image)
-	if err != nil {
+	if err := s.resolveSource(&spec.Settings); err != nil {
 		return nil, s.inSettings("body.settings.", err)
 	}
-	spec.Image, spec.Preset = image, d.preset
-	v.Image = image
-	settings := view.SettingsView(spec, d.state.Image(image))
+	spec.Preset = d.preset
+	v.Image = spec.Source()
+	settings := view.SettingsView(spec, d.state.Image(spec.Image))
 	// Other reviews show these two through each machine's plan.
 	settings.Notes = []string{"hostnames: " + cmp.Or(d.settings.Names, "same as the machine names"), "OS disk: " + cmp.Or(spec.Disk, "smallest that fits")}
 	v.Settings = []types.SettingsView{settings}

@@ -65,14 +65,20 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	}
 	image := imageOfPreset(st, preset)
 	installed := was.Settings
-	installed.Image = m.Installed.Image
+	installed.Profile = m.Installed.Profile
+	if installed.Profile == "" {
+		installed.Image = m.Installed.Image
+	}
 	wanted := st.ReinstallSettings(&m)
-	wanted.Image = installed.Image
-	if image != nil && !settings.IsCopyOf(installed.Image, image.Name) {
+	switch {
+	case wanted.Profile != "": // it has no image
+	case image != nil && !settings.IsCopyOf(installed.Image, image.Name):
 		wanted.Image = image.Name
+	default:
+		wanted.Image = cmp.Or(installed.Image, preset.Image)
 	}
 	if !isKnown {
-		wanted = fleet.Settings{Image: wanted.Image}
+		wanted = fleet.Settings{Image: wanted.Image, Profile: wanted.Profile}
 	}
 	if wanted.Disk == "" || wanted.Disk == m.Installed.Disk.String() { // then the disk that it has will do
 		wanted.Disk = installed.Disk

@@ -92,9 +92,8 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 		p.withholdMistakes(path+".user_data", userDataSource(declared, cloudinit.PartOf(err)), mistakes)
 		p.withholdMistakes(path+".network_config", declared.NetworkConfigFrom, mistakes)
 	}
-	if want.Image != "" {
-		_, err = p.server.imageNamed(want.Image)
-		p.failed(path, err)
+	if want.Source() != "" {
+		p.failed(path, p.server.resolveSource(&want.Settings))
 	}
 }
 

@@ -130,7 +130,7 @@ func (p *sitePlan) putProfile(path string, want fleet.Profile) {
 func (p *sitePlan) pruneProfiles() {
 	others := unlisted(p.before.MadeProfiles(), func(one *fleet.Profile) string { return one.Name }, p.want.Profiles, func(one site.Profile) string { return one.Name })
 	p.pruneKind(profileKind, p.want.Profiles != nil, others, func(i int) removal {
-		return removal{inUse: p.useOfProfile(others[i]), remove: func() error { // its rule refuses a profile that any machine has yet to load
+		return removal{inUse: p.useOfProfile(others[i]), remove: func() error { // its rule refuses a profile that an open task or a pending boot needs
 			_, err := p.server.deleteProfile(p.ctx, &profileName{others[i]})
 			return err
 		}}

@@ -128,13 +128,12 @@ func (p *sitePlan) useOfProfile(name string) string {
 		}
 	}
 	users := p.machinesThat(func(m *fleet.Machine) bool {
-		task := st.Task(m.TaskID)
-		return st.ReinstallSettings(m).Profile == name || (task != nil && task.Open() && task.Spec.Profile == name)
+		return st.ReinstallSettings(m).Profile == name
 	})
 	if users == "" {
 		return ""
 	}
-	return "the profile is needed to install or reinstall " + users + "; assign a preset without it, or run lpmos profile remove " + name
+	return "the profile is needed to reinstall " + users + "; assign a preset without it, or run lpmos profile remove " + name
 }
 
 func (p *sitePlan) useOfExpectation(name string) string {

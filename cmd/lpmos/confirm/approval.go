@@ -145,6 +145,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 		cli.Row(w, "write", fmt.Sprintf("%s (%s), hostname %s", p.Image.Name, cli.Size(p.Image.SizeBytes), p.FirstBoot.Hostname))
 	} else if p.Installs() {
 		cli.Row(w, "boot", p.Image.Name)
+		cli.OptionalRows(w, "hostname", p.FirstBoot.Hostname)
 	}
 	for _, d := range p.Relabel {
 		cli.Row(w, "relabel", diskLine(d.PlanDisk))
@@ -167,7 +168,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 	}
 	ShowLayout(w, layout)
 	noteLabel := "layout"
-	if p.Erasure != nil {
+	if p.Erasure != nil || p.Image.SizeBytes == 0 { // an installer chooses its own layout
 		noteLabel = "note"
 	}
 	fastBoot, notes := finding.FastBootNote(p)

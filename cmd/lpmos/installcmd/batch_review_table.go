@@ -54,7 +54,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 			seen = seenAt(m, m.Erase)
 		}
 		if m.Used != nil {
-			seen += "; becomes " + m.Used[0].Becomes
+			seen += becomes(m, m.Used[0])
 		}
 		cli.Row(w, withUntouched(w, untouchedDisks(m), m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen)...)
 		showFurtherDisks(w, m, action)
@@ -105,9 +105,17 @@ func diskRow(w io.Writer, action, disk, contents string) {
 func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 	for i, d := range m.Used {
 		if i > 0 {
-			diskRow(w, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes)
+			diskRow(w, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+becomes(m, d))
 		}
 	}
+}
+
+// becomes follows a disk's contents. Only an installer knows what it makes of its disks.
+func becomes(m types.ReviewRow, d types.UsedDisk) string {
+	if m.Profile != "" {
+		return ""
+	}
+	return "; becomes " + d.Becomes
 }
 
 // showOtherDisks has a line for each disk that LPMOS does not erase, so that the reader sees what is where.

@@ -142,8 +142,8 @@ func ReportUserData(cmd *cobra.Command, installed []types.BatchItem, roll *types
 		return &cli.Hinted{Err: fmt.Errorf("the user data did not succeed on %s", plain.Count(failed+running, "machine")), Hint: hint}
 	}
 	if strict && unverified > 0 {
-		return fmt.Errorf("the image was written to %s, but --%s cannot be met, because the image does not report its first boot; "+
-			"check the console", plain.Count(unverified, "machine"), strictFlag)
+		return fmt.Errorf("--%s cannot be met, because the OS of %s does not report its first boot; check the console",
+			strictFlag, plain.Count(unverified, "machine"))
 	}
 	return nil
 }

@@ -70,6 +70,9 @@ func (f *follower) record(a *arrival, state, reason string) {
 	a.State, a.Reason = state, reason
 	words := map[string]string{"left_out": "skipped", "running": "approved", "up": "booted"}
 	text := cmp.Or(words[state], state)
+	if a.NoReport {
+		text = a.DisplayState // an installer has written nothing yet
+	}
 	if a.Hostname != "" {
 		text += " as " + a.Hostname
 	}

@@ -53,20 +53,10 @@ func errCannotWait(profile string) error {
 		Hint: "omit --wait, or have the installed OS send a POST request to {{up}}"}
 }
 
-// profilePrefix starts the image field of a review, batch or task that runs an installer.
-const profilePrefix = "profile "
-
-// imageOf describes settings in the same way.
-func imageOf(set fleet.Settings) string {
-	if set.Profile != "" {
-		return profilePrefix + set.Profile
-	}
-	return set.Image
-}
-
-// profileIn is empty if the image field names an image, or is a list.
+// profileIn returns the profile in an image field, which has the text of Settings.Source. It is empty for an image
+// and for a list.
 func profileIn(image string) string {
-	name, isProfile := strings.CutPrefix(image, profilePrefix)
+	name, isProfile := strings.CutPrefix(image, "profile ")
 	if !isProfile || !plain.ValidName(name) {
 		return ""
 	}

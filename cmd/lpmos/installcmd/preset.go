@@ -103,7 +103,7 @@ func listPresets(w io.Writer, all []types.Preset) {
 			sets = append(sets, view.DataText(d))
 		}
 		network := view.NetworkText(p.Settings)
-		cells := []any{p.Name, cli.YesOrNo(p.Default), imageOf(p.Settings), p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Source(), p.Disk, len(p.SSHKeys), p.Names, network, cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
 		cli.Row(w, cells[:len(names)]...)
 	}
 }
@@ -111,7 +111,7 @@ func listPresets(w io.Writer, all []types.Preset) {
 func showPreset(w io.Writer, p types.Preset) {
 	cli.Row(w, "preset", p.Name)
 	cli.Row(w, "default", cli.YesOrNo(p.Default))
-	showImage(w, imageOf(p.Settings))
+	showImage(w, p.Source())
 	cli.Row(w, "disk", cmp.Or(p.Disk, "chosen automatically"))
 	cli.OptionalRows(w, "also disks", strings.Join(p.AlsoDisks, ", "))
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
