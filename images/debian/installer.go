@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
 )
 
 // Installer is Debian's own installer as it is booted from the network.
@@ -36,11 +38,18 @@ func (c Cache) Installer(ctx context.Context, release string) (Installer, error)
 
 // InstallerArgs is the template of the installer's kernel command line. It suppresses all
 // questions, even about a missing gateway or DNS, and gets its answers from the node.
-// Without BOOTIF it would take the first card that has a link. {{Placeholders}} are filled in per machine.
-const InstallerArgs = "auto=true priority=critical url={{answers}}preseed.cfg interface=auto BOOTIF=01-{{mac}} netcfg/no_default_route=true netcfg/get_nameservers= hostname={{name}} domain= console=tty0 console=ttyS0,115200"
+// Without BOOTIF it would take the first NIC that has a link, and without netcfg/hostname the name from DHCP or DNS.
+// {{Placeholders}} are filled in per machine.
+const InstallerArgs = "auto=true priority=critical url={{answers}}preseed.cfg interface=auto BOOTIF=01-{{mac}} netcfg/no_default_route=true {{network:debian-args}} hostname={{name}} netcfg/hostname={{name}} domain= console=tty0 console=ttyS0,115200"
 
 //go:embed preseed.cfg
 var preseed string
+
+// ReportScript is the template of a script that makes an OS with systemd report its next boot. A preseed passes it
+// to printf, so it has no single quotes and no backslashes.
+//
+//go:embed report.sh
+var ReportScript string
 
 // Preseed is the template of a preseed that installs onto the one disk that was approved, from the
 // mirror, and asks nothing. rootPassword is a crypt(3) hash, or empty: then root can only log in
@@ -82,17 +91,22 @@ func fillPreseed(mirror, rootPassword string, keys []string, early, trust, late 
 	if rootPassword == "" {
 		login = "d-i passwd/root-login boolean true\nd-i passwd/root-password-crypted password *" // locked; the installer takes "!" for no answer, and asks
 	}
+	builtInKeys, err := answers.Keys("printf", keys)
+	if err != nil {
+		return "", err
+	}
+	report := strings.NewReplacer("%", "%%", "\n", `\n`).Replace(ReportScript)
 	return strings.NewReplacer("@MIRROR_HOST@", u.Host, "@MIRROR_DIRECTORY@", "/"+strings.Trim(u.Path, "/"), "@LOGIN@", login,
-		"@KEYS@", strings.Join(keys, `\n`), "@EARLY@", early, "@TRUST@", trust, "@LATE@", late).Replace(preseed), nil
+		"@KEYS@", builtInKeys, "@REPORT@", report, "@EARLY@", early, "@TRUST@", trust, "@LATE@", late).Replace(preseed), nil
 }
 
 // CheckLogin refuses what is unsafe in answer files: they are read by installers and by shells.
-// rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file. It returns the SafeKeys.
+// rootPassword is a crypt(3) hash or empty, keys are lines of an authorized_keys file. It returns them without comments.
 func CheckLogin(rootPassword string, keys []string) ([]string, error) {
 	if !hash(rootPassword) {
-		return nil, fmt.Errorf("the root password must be a crypt(3) hash; generate one with mkpasswd -m yescrypt")
+		return nil, fmt.Errorf("the root password must be a crypt(3) hash; generate one with openssl passwd -6")
 	}
-	return SafeKeys(keys)
+	return answers.SafeKeys(keys)
 }
 
 // plain reports whether part of a URL is free of preseed and shell metacharacters.

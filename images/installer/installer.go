@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
 	"github.com/lpmos/lpmos/images/debian"
 	"github.com/lpmos/lpmos/images/iso9660"
 )
@@ -49,6 +50,12 @@ type Options struct {
 	Keys         []string // root's, lines of an authorized_keys file
 	Mirror       string   // where packages come from if not out of the image
 	Own          bool     // there are answer files already
+}
+
+// keys returns the profile's own keys in a format of {{keys:FORMAT}}.
+func (o Options) keys(format string) string {
+	text, _ := answers.Keys(format, o.Keys) // Answers has checked them
+	return text
 }
 
 // Answers are the built-in answer files.
@@ -130,6 +137,12 @@ func says(image *iso9660.Image, path string) string {
 //go:embed boot_order.sh
 var bootOrder string
 
+// withScripts fills in the scripts that several installers share, and pairs of further placeholders and values.
+func withScripts(template string, pairs ...string) string {
+	pairs = append(pairs, "@BOOT_ORDER@", strings.TrimSpace(bootOrder), "@REPORT@", strings.TrimSpace(debian.ReportScript))
+	return strings.NewReplacer(pairs...).Replace(template)
+}
+
 //go:embed user-data.yaml
 var userData string
 
@@ -144,12 +157,8 @@ func ubuntu(image *iso9660.Image) (*Installer, error) {
 	return &Installer{Title: title, Kernel: "casper/vmlinuz", Initrd: "casper/initrd", Main: "user-data",
 		Args: "ip=dhcp BOOTIF=01-{{mac}} url={{file:" + ISOName + "}} cloud-config-url=/dev/null autoinstall ds=nocloud-net;s={{answers}} root=/dev/ram0 ramdisk_size=3500000 console=tty0",
 		answers: func(o Options) ([]Answer, error) {
-			var keys strings.Builder
-			if len(o.Keys) > 0 { // cloud-init does not accept an empty list
-				keys.WriteString("\n        ssh_authorized_keys:")
-			}
-			for _, k := range o.Keys {
-				fmt.Fprintf(&keys, "\n          - \"%s\"", k)
+			if isBefore(ubuntuRelease, title, 20, 4, 1) && !o.Own { // 20.04 itself ignores the hostname
+				return nil, tooOld(title, "Ubuntu 20.04.1")
 			}
 			password := "lock_passwd: true"
 			if o.RootPassword != "" {
@@ -157,7 +166,7 @@ func ubuntu(image *iso9660.Image) (*Installer, error) {
 			}
 			script := strings.ReplaceAll(strings.TrimSpace(bootOrder), "\n", "\n        ")
 			return []Answer{
-				{"user-data", strings.NewReplacer("@KEYS@", keys.String(), "@PASSWORD@", password, "@BOOT_ORDER@", script).Replace(userData)},
+				{"user-data", strings.NewReplacer("@KEYS@", o.keys("cloud-init"), "@PASSWORD@", password, "@BOOT_ORDER@", script).Replace(userData)},
 				{"meta-data", "instance-id: {{name}}-installer\n"},
 				{"vendor-data", ""}, {"network-config", ""}, // asked for, and tried again when missing
 			}, nil
@@ -176,7 +185,9 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 		return nil, fmt.Errorf("%s is a live system and does not support unattended installs; use the distribution's DVD or network installation image", labelled(image))
 	}
 	title := image.Volume()
+	release := title // a boot ISO has no .treeinfo
 	if b, err := image.ReadFile(".treeinfo", 1<<20); err == nil {
+		release = string(b) + "\n" + title
 		if m := treeFamily.FindSubmatch(b); m != nil {
 			title = strings.TrimSpace(string(m[1]))
 		}
@@ -199,16 +210,14 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 			case !packages && !o.Own:
 				return nil, fmt.Errorf("%s contains no packages; set --mirror to the URL of the installation tree, such as http://HOST/…/BaseOS/x86_64/os/, or use the DVD image", labelled(image))
 			}
-			var login strings.Builder
-			login.WriteString("rootpw --lock")
+			if isBefore(redHatRelease, release, 9) && needsNewCrypt.MatchString(o.RootPassword) && !o.Own {
+				return nil, fmt.Errorf("%s cannot verify a yescrypt or scrypt hash; generate the root password with openssl passwd -6", title)
+			}
+			login := "rootpw --lock"
 			if o.RootPassword != "" {
-				login.Reset()
-				login.WriteString("rootpw --iscrypted " + o.RootPassword)
+				login = "rootpw --iscrypted " + o.RootPassword
 			}
-			for _, k := range o.Keys {
-				fmt.Fprintf(&login, "\nsshkey --username=root \"%s\"", k)
-			}
-			return []Answer{{"ks.cfg", strings.NewReplacer("@TREE@", from, "@LOGIN@", login.String(), "@BOOT_ORDER@", strings.TrimSpace(bootOrder)).Replace(kickstart)}}, nil
+			return []Answer{{"ks.cfg", withScripts(kickstart, "@TREE@", from, "@LOGIN@", login, "@KEYS@", o.keys("kickstart"))}}, nil
 		}}, nil
 }
 
@@ -231,26 +240,51 @@ func suse(image *iso9660.Image) (*Installer, error) {
 //go:embed answer.toml
 var answerTOML string
 
+//go:embed proxmox_first_boot.sh
+var proxmoxFirstBoot string
+
 // proxmox looks for the whole image in its memory, and for the answers in the image: LPMOS adds
 // them to it for each machine.
 func proxmox(image *iso9660.Image) (*Installer, error) {
+	info, _ := image.ReadFile(".disk/info", 64<<10) // an unknown release counts as the latest
+	isVEBefore := func(release ...int) bool {
+		return proxmoxVE.Match(info) && isBefore(proxmoxRelease, string(info), release...)
+	}
 	return &Installer{Title: image.Volume(), Kernel: "boot/linux26", Initrd: "boot/initrd.img", InMemory: "proxmox.iso",
 		Main: "answer.toml",
 		Args: "ramdisk_size=16777216 rw quiet splash=silent proxmox-start-auto-installer",
 		answers: func(o Options) ([]Answer, error) {
-			if o.RootPassword == "" && !o.Own {
-				return nil, errors.New("the Proxmox VE installer requires a root password; set --root-password to a crypt(3) hash from mkpasswd -m yescrypt")
+			switch {
+			case o.Own:
+			case isVEBefore(8, 3): // it has no first-boot script
+				return nil, tooOld(labelled(image), "Proxmox VE 8.3")
+			case o.RootPassword == "":
+				return nil, errors.New("the Proxmox VE installer requires a root password; set --root-password to a crypt(3) hash from openssl passwd -6")
 			}
-			var keys []string
-			for _, k := range o.Keys {
-				keys = append(keys, `"`+k+`"`)
+			text := answerTOML
+			if isVEBefore(8, 4) {
+				text = strings.NewReplacer("root-password-hashed", "root_password_hashed", "root-ssh-keys", "root_ssh_keys").Replace(text)
 			}
 			return []Answer{
-				{"answer.toml", strings.NewReplacer("@PASSWORD@", o.RootPassword, "@KEYS@", strings.Join(keys, ", ")).Replace(answerTOML)},
+				{"answer.toml", strings.NewReplacer("@PASSWORD@", o.RootPassword, "@KEYS@", o.keys("toml")).Replace(text)},
 				{"auto-installer-mode.toml", "mode = \"iso\"\n"},
-				{"proxmox-first-boot", bootOrder},
+				{"proxmox-first-boot", withScripts(proxmoxFirstBoot)},
 			}, nil
 		}}, nil
+}
+
+var (
+	runsFirstBoot = regexp.MustCompile(`(?m)^[^#\n]*source *= *["']from-iso`)
+	reportsItself = regexp.MustCompile(`(?m)^[^#\n]*\{\{\s*up\s*\}\}`)
+)
+
+// Beside returns the built-in files that change if the user's file replaces Main. The node expects a report if any
+// template has {{up}}, so a first-boot script that never runs must not have it.
+func (i *Installer) Beside(own string) []Answer {
+	if i.Main != "answer.toml" || (runsFirstBoot.MatchString(own) && !reportsItself.MatchString(own)) {
+		return nil
+	}
+	return []Answer{{"proxmox-first-boot", bootOrder}}
 }
 
 // KernelRelease is the release of an x86 kernel, such as "6.1.0-50-amd64"; "" where it does not

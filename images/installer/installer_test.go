@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -57,19 +58,19 @@ var layouts = map[string]struct {
 		map[string]string{".disk/info": "Ubuntu-Server 24.04.1 LTS \"Noble Numbat\" - Release amd64 (20240827)", "casper/vmlinuz": "k", "casper/initrd": "i"},
 		`Ubuntu-Server 24.04.1 LTS "Noble Numbat" - Release amd64 (20240827)`,
 		[]string{"url=http://10.0.0.1:80/boot/file/" + isoDigest + "/installer.iso ", " cloud-config-url=/dev/null ", " autoinstall ", " BOOTIF=01-52:54:00:00:00:01 ", " ds=nocloud-net;s=http://10.0.0.1:80/boot/answer/tok/ "},
-		[]string{"disk=/dev/disk/by-id/wwn-0x5000c500a0b1c2d3;", `url: "http://10.0.0.1:80/up/tok"`, "ssh-ed25519 AAAA ops@example", `hashed_passwd: "$6$salt$hash"`, "!= 8589934592 ]", "\n        [ -z \"$order\" ] || efibootmgr"},
+		[]string{"disk=/dev/disk/by-id/wwn-0x5000c500a0b1c2d3;", `url: "http://10.0.0.1:80/up/tok"`, `ssh_authorized_keys: ["ssh-ed25519 AAAA", "ssh-rsa BBBB"]`, `hashed_passwd: "$6$salt$hash"`, "!= 8589934592 ]", "\n        [ -z \"$order\" ] || efibootmgr"},
 	},
 	"Rocky": {
 		map[string]string{".treeinfo": rockyTree, ".discinfo": "1", "images/install.img": "s", "images/pxeboot/vmlinuz": "k", "images/pxeboot/initrd.img": "i", "BaseOS/repodata/repomd.xml": "<repomd/>"},
 		"Rocky Linux 9.4",
 		[]string{"inst.stage2=http://10.0.0.1:80/boot/tree/" + isoDigest + " ", "inst.ks=http://10.0.0.1:80/boot/answer/tok/ks.cfg ", " BOOTIF=01-52:54:00:00:00:01 "},
-		[]string{"network --device=52:54:00:00:00:01 ", " --leavebootorder\n", "efibootmgr -q -o", "url --url=http://10.0.0.1:80/boot/tree/" + isoDigest + "\n", "ignoredisk --only-use=/dev/disk/by-id/wwn-0x5000c500a0b1c2d3\n", "rootpw --iscrypted $6$salt$hash\nsshkey --username=root \"ssh-ed25519 AAAA ops@example\"\n", "http://10.0.0.1:80/up/tok"},
+		[]string{"network --device=52:54:00:00:00:01 ", " --leavebootorder\n", "efibootmgr -q -o", "url --url=http://10.0.0.1:80/boot/tree/" + isoDigest + "\n", "ignoredisk --only-use=/dev/disk/by-id/wwn-0x5000c500a0b1c2d3\n", "rootpw --iscrypted $6$salt$hash\n", "<<'END'\nssh-ed25519 AAAA\nssh-rsa BBBB\nEND\n", "http://10.0.0.1:80/up/tok"},
 	},
 	"Proxmox": {
 		map[string]string{"boot/linux26": "k", "boot/initrd.img": "i", ".cd-info": "x"},
 		"A LABEL",
 		[]string{" proxmox-start-auto-installer"},
-		[]string{"[first-boot]\n", "efibootmgr -q -o", "[disk-setup]\nfilesystem = \"ext4\"\nfilter.ID_WWN_WITH_EXTENSION = \"0x5000c500a0b1c2d3\"\n", `url = "http://10.0.0.1:80/up/tok"`, `root-ssh-keys = ["ssh-ed25519 AAAA ops@example", "ssh-rsa BBBB"]`},
+		[]string{"[first-boot]\n", "efibootmgr -q -o", "[disk-setup]\nfilesystem = \"ext4\"\nfilter.ID_WWN_WITH_EXTENSION = \"0x5000c500a0b1c2d3\"\n", `"$form" http://10.0.0.1:80/up/tok`, `root-ssh-keys = ["ssh-ed25519 AAAA", "ssh-rsa BBBB","ssh-ed25519 AAAAone", `},
 	},
 	"Debian": {
 		map[string]string{".disk/info": "Debian GNU/Linux 12.7.0 \"Bookworm\" - Official amd64 DVD Binary-1 with firmware 20240831-10:40", "install.amd/vmlinuz": "k", "dists/bookworm/Release": "r"},
@@ -105,7 +106,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				check(t, bare[0].Name, strings.NewReplacer("{{", "", "}}", "").Replace(bare[0].Text))
+				check(t, bare[0].Name, regexp.MustCompile(`\{\{[\w:.]+\}\}`).ReplaceAllString(withSettings(t, bare[0].Text, links["DHCP"], nil), "x"))
 				if strings.Contains(bare[0].Text, "authorized_keys:") {
 					t.Errorf("without keys it says\n%s", bare[0].Text)
 				}
@@ -120,7 +121,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 			}
 			m, d := &fleet.Machine{Name: "web1"}, &wire.PlanDisk{DiskID: wire.DiskID{WWN: "naa.5000c500a0b1c2d3", SizeBytes: 8 << 30}}
 			fill := func(text string) string {
-				got, err := p.Expand(text, m, fleet.Values{Node: "http://10.0.0.1:80", MAC: "52:54:00:00:00:01", Addr: "10.0.0.2", Token: "tok"}, []wire.PlanDisk{*d})
+				got, err := p.Expand(withSettings(t, text, links["static"], installKeys), m, fleet.Values{Node: "http://10.0.0.1:80", MAC: "52:54:00:00:00:01", Addr: "10.0.0.2", Token: "tok"}, []wire.PlanDisk{*d})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -143,7 +144,7 @@ func TestInstallersAreKnownAndToldEverything(t *testing.T) {
 					t.Errorf("%q is not in its answers:\n%s", want, all)
 				}
 			}
-			for _, left := range []string{"@KEYS@", "@PASSWORD@", "@LOGIN@", "@TREE@", "@EARLY@", "@LATE@", "@TRUST@", "@BOOT_ORDER@", "{{"} {
+			for _, left := range []string{"@KEYS@", "@PASSWORD@", "@LOGIN@", "@TREE@", "@EARLY@", "@LATE@", "@TRUST@", "@BOOT_ORDER@", "@REPORT@", "{{"} {
 				if strings.Contains(all, left) {
 					t.Errorf("%s was not filled in:\n%s", left, all)
 				}

@@ -6,6 +6,7 @@ autoinstall:
   locale: en_US.UTF-8
   keyboard: {layout: us}
   timezone: UTC
+  network: {{network:netplan}}
   # The disk that was approved, and no other. The installer knows disks by the kernel's
   # names alone, so its own answers are told the one of today. Without the disk, or with one
   # of another size in its place, it ends here and writes nothing.
@@ -41,9 +42,11 @@ autoinstall:
     disable_root: false
     users:
       - name: root
-        @PASSWORD@@KEYS@
+        @PASSWORD@
+        @KEYS@
+    {{keys:cloud-init}}
     phone_home:
       url: "{{up}}"
-      post: [hostname]
+      post: [hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]
       tries: 20
   shutdown: reboot

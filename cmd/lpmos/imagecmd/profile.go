@@ -26,7 +26,8 @@ import (
 func ProfileCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "profile", Short: "Manage boot profiles, such as network installers and rescue tools",
 		Long: "A boot profile is a program that a machine boots from the network instead of its local disk, such as\n" +
-			"a distribution's installer or a memory test. To boot a profile, run lpmos machine boot."}
+			"a distribution's installer or a memory test. To run an installer, use lpmos install --profile. To boot\n" +
+			"a tool, use lpmos machine boot."}
 	list := cli.ListCommand(node, "List boot profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
 		cli.Header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
@@ -111,7 +112,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	vars := fleet.TemplateVariables()
 	var known strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 16-len(name)), vars[name])
+		fmt.Fprintf(&known, "  %-19s %s\n", "{{"+name+"}}", vars[name])
 	}
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a boot profile from an installer ISO, a kernel, an iPXE script or a program",
 		Long: "Creates a boot profile from one of these sources:\n\n" +
@@ -122,12 +123,22 @@ func profileAdd(node *cli.Node) *cobra.Command {
 			"  --bios, --uefi  a bootable BIOS or UEFI program\n\n" +
 			"Unless you specify --erases no, the profile is assumed to erase a disk, and booting it requires an\n" +
 			"approval.\n\n" +
+			"To run an installer, use lpmos install MACHINE --profile NAME. The built-in answer files take the\n" +
+			"hostname, SSH keys and network settings from that install, so --ssh-keys is optional.\n\n" +
 			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
 			"  {{file:NAME}}       the URL of one of the profile's files\n" +
 			"  {{tree:NAME}}       the base URL of the files inside one of its ISO images\n\n" +
+			"These formats write the install's keys and network settings in an installer's syntax:\n\n" +
+			"  Kickstart   {{keys:kickstart}} and {{network:kickstart}}, each on its own line\n" +
+			"  Ubuntu      {{keys:cloud-init}} on its own line in user-data, and network: {{network:netplan}}\n" +
+			"  Debian      {{network:debian-args}} in --args, and {{network:debian-script}} and\n" +
+			"              printf '{{keys:printf}}' as commands in preseed/late_command\n" +
+			"  Proxmox VE  fqdn = \"{{network:proxmox-fqdn}}\", root-ssh-keys = [{{keys:toml}}], {{network:proxmox}}\n" +
+			"              under [network], and {{network:proxmox-script}} in the first-boot script\n\n" +
 			"Expressions that are not variable names, such as {{.Names}} or {{ x | y }}, are left unchanged. For a literal {{word}}, use {{\"{{\"}}word}}.",
 		Example: "  # An installer that runs unattended\n" +
-			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso --ssh-keys team.pub\n" +
+			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso\n" +
+			"  lpmos install web-1 --profile ubuntu --ssh-keys team.pub\n" +
 			"  # A tool that does not write to any disk\n" +
 			"  lpmos profile add tool --bios tool.lkrn --uefi tool.efi --erases no",
 		Args: cli.Exactly(1, "a name for the profile"),
@@ -138,7 +149,12 @@ func profileAdd(node *cli.Node) *cobra.Command {
 				return err
 			}
 			warnOfDisklessMachines(cmd, c, p.Name)
-			return node.Print(cmd.OutOrStdout(), p, func(out io.Writer) { cli.Row(out, "created", p.Name, "erases: "+cli.YesOrNo(p.Erases), p.Digest) })
+			return node.Print(cmd.OutOrStdout(), p, func(out io.Writer) {
+				cli.Row(out, "created", p.Name, "erases: "+cli.YesOrNo(p.Erases), p.Digest)
+				if p.Erases {
+					cli.Row(out, "next step: lpmos install MACHINE --profile "+p.Name)
+				}
+			})
 		})}
 	flags := cmd.Flags()
 	flags.StringVar(&w.Text, "text", "", "one-sentence description")
@@ -154,10 +170,10 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; LPMOS adds an answer file for an unattended install on the approved disk")
 	flags.BoolVar(&f.fromDebian, "from-debian", false, "download the Debian 12 installer with apt on this host, and add a preseed file for an unattended install")
 	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
-	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
-	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
+	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` from openssl passwd -6 (default: no password login)")
+	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: authorized_keys `file` with keys that root gets in addition to those of each install")
 	flags.BoolVar(&w.Replace, "replace", false, "replace an existing boot profile with the same name")
-	flags.BoolVar(&f.allowLockout, "allow-lockout", false, "create the profile even if the installer cannot finish, or nobody could log in to its OS")
+	flags.BoolVar(&f.allowLockout, "allow-lockout", false, "create the profile even if the installer cannot finish")
 	return cmd
 }
 
@@ -211,6 +227,11 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	if main >= 0 {
 		own[main].Name = f.builtIn.Main
 		_, _ = fmt.Fprintf(cli.Notes(cmd), "note: %q is served as %s, which the installer requests\n", f.answers[main], f.builtIn.Main)
+	}
+	if i := indexOfAnswer(own, f.builtIn.Main); i >= 0 {
+		for _, a := range f.builtIn.Beside(own[i].Text) {
+			f.builtIn.files = withOwn(f.builtIn.files, []fleet.AnswerFile{fleet.AnswerFile(a)})
+		}
 	}
 	w.Answers = withOwn(f.builtIn.files, own)
 	if err := f.check(w); err != nil { // before gigabytes are sent

@@ -1,7 +1,6 @@
 package imagecmd
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,14 +15,13 @@ func TestTheDefaultPreseedIsATemplate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"mirror/http/hostname string mirror.example:8080\n", "mirror/http/directory string /debian\n", "partman-auto/disk string {{disk}}\n", "root-password-crypted password $y$j9T$abcdefgh$ijklmnop\n", `printf 'ssh-ed25519 AAAAC3Nza ops@example\n'`} {
+	for _, want := range []string{"mirror/http/hostname string mirror.example:8080\n", "mirror/http/directory string /debian\n", "partman-auto/disk string {{disk}}\n", "root-password-crypted password $y$j9T$abcdefgh$ijklmnop\n", `printf 'ssh-ed25519 AAAAC3Nza\n{{keys:printf}}'`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("it has no %q", want)
 		}
 	}
 	// The installed system does not retry forever.
-	loop := regexp.MustCompile(`until wget .*-t 1 -T 10 .*\{\{up\}\} \|\| \[ \$\$i -ge 5760 \]; do i=\$\$\(\(i\+1\)\); sleep 5; done`)
-	if !loop.MatchString(text) {
+	if !strings.Contains(text, "for try in $(seq 5760); do") {
 		t.Errorf("what it reports with has no end:\n%s", text)
 	}
 	if strings.Contains(text, "@MIRROR") || strings.Contains(text, "@LOGIN@") || strings.Contains(text, "@KEYS@") {

@@ -122,9 +122,6 @@ func (r *profileReview) checkBuiltInAnswers() {
 	if r.builtIn.incomplete != nil {
 		r.fail("no --answer replaces the built-in %s, and %v", r.builtIn.Main, r.builtIn.incomplete)
 	}
-	if r.rootPassword == "" && !r.builtIn.hasKeys {
-		r.fail("you will not be able to log in to the installed OS unless you specify --ssh-keys or --root-password")
-	}
 }
 
 // checkBootFlags checks the flags that replace a part of an installer.

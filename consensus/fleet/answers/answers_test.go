@@ -185,7 +185,7 @@ func FuzzKeysStayInTheirQuotes(f *testing.F) {
 	}
 	const key = `[\w@.,+/= -]+`
 	shapes := map[string]*regexp.Regexp{}
-	for format, shape := range map[string]string{"": key, "kickstart": `sshkey --username=root "` + key + `"`,
+	for format, shape := range map[string]string{"": key, "kickstart": `%post [^']*'END'\n\w` + key + ` ` + key + `\nEND\n.*\n%end`,
 		"cloud-init": `ssh_authorized_keys: \["` + key + `"\]`, "printf": `\w` + key + `\\n`, "toml": `"` + key + `",`} {
 		shapes[format] = regexp.MustCompile("^" + shape + "$")
 	}

@@ -9,15 +9,25 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 )
 
-// keyFormats say how each key is written, and what separates the keys. Lists end in a comma, which TOML and YAML
-// allow, so that more keys can follow.
+// keyFormats say how each key is written, and what separates the keys. TOML's list ends in a comma, so that more
+// keys can follow.
 var keyFormats = map[string]struct{ each, separator, all string }{
 	"":           {"%s", "\n", "%s"},
-	"kickstart":  {`sshkey --username=root "%s"`, "\n", "%s"},
+	"kickstart":  {"%s", "\n", kickstartKeys},
 	"cloud-init": {`"%s"`, ", ", "ssh_authorized_keys: [%s]"}, // cloud-init refuses an empty list
 	"printf":     {`%s\n`, "", "%s"},
 	"toml":       {`"%s",`, " ", "%s"},
 }
+
+// kickstartKeys is a section, because pykickstart warns about a second sshkey command for the same user.
+const kickstartKeys = `%%post --erroronfail
+umask 077
+mkdir -p /root/.ssh
+cat >>/root/.ssh/authorized_keys <<'END'
+%s
+END
+restorecon -R /root/.ssh || true
+%%end`
 
 // Keys returns the value of {{keys:FORMAT}} for lines of an authorized_keys file. It is empty without keys.
 func Keys(format string, keys []string) (string, error) {
