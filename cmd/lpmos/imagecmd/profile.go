@@ -128,13 +128,18 @@ func profileAdd(node *cli.Node) *cobra.Command {
 			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
 			"  {{file:NAME}}       the URL of one of the profile's files\n" +
 			"  {{tree:NAME}}       the base URL of the files inside one of its ISO images\n\n" +
-			"These formats write the install's keys and network settings in an installer's syntax:\n\n" +
-			"  Kickstart   {{keys:kickstart}} and {{network:kickstart}}, each on its own line\n" +
-			"  Ubuntu      {{keys:cloud-init}} on its own line in user-data, and network: {{network:netplan}}\n" +
-			"  Debian      {{network:debian-args}} in --args, and {{network:debian-script}} and\n" +
-			"              printf '{{keys:printf}}' as commands in preseed/late_command\n" +
-			"  Proxmox VE  fqdn = \"{{network:proxmox-fqdn}}\", root-ssh-keys = [{{keys:toml}}], {{network:proxmox}}\n" +
-			"              under [network], and {{network:proxmox-script}} in the first-boot script\n\n" +
+			"The formats, and where they go:\n\n" +
+			"  keys:kickstart          on its own line in a kickstart, outside of sections\n" +
+			"  network:kickstart       the same; it also sets the hostname\n" +
+			"  keys:cloud-init         on its own line in Ubuntu's user-data section\n" +
+			"  network:netplan         after network: in Ubuntu's autoinstall section\n" +
+			"  keys:printf             in the single quotes of a printf command\n" +
+			"  network:debian-args     in --args for Debian's installer\n" +
+			"  network:debian-script   as a command in preseed/late_command\n" +
+			"  keys:toml               in the brackets of Proxmox VE's root-ssh-keys\n" +
+			"  network:proxmox         under [network] in answer.toml\n" +
+			"  network:proxmox-fqdn    in the quotes of fqdn in answer.toml\n" +
+			"  network:proxmox-script  on its own line in the first-boot script\n\n" +
 			"Expressions that are not variable names, such as {{.Names}} or {{ x | y }}, are left unchanged. For a literal {{word}}, use {{\"{{\"}}word}}.",
 		Example: "  # An installer that runs unattended\n" +
 			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso\n" +
@@ -221,6 +226,9 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 		if w.Script, err = textfile.ReadFile(f.script); err != nil {
 			return types.Profile{}, fmt.Errorf("cannot read script: %w", err)
 		}
+	}
+	if !*w.Erases && !cmd.Flags().Changed("args") { // only an install has network settings
+		w.Args = strings.Replace(w.Args, "{{network:debian-args}}", "netcfg/get_nameservers=", 1)
 	}
 	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
 	main := mainAnswer(f.builtIn.Main, f.builtIn.files, own, w.Args)

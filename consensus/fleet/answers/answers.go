@@ -35,12 +35,13 @@ func NeedsStatic(format string) bool { return format == "proxmox" }
 
 // The parts of a network that an installer may be unable to carry.
 const (
-	PartAddress = "address"
-	PartGateway = "gateway"
-	PartDNS     = "dns"
-	PartSearch  = "search"
-	PartMTU     = "mtu"
-	PartRoutes  = "routes"
+	PartHostname = "hostname"
+	PartAddress  = "address"
+	PartGateway  = "gateway"
+	PartDNS      = "dns"
+	PartSearch   = "search"
+	PartMTU      = "mtu"
+	PartRoutes   = "routes"
 )
 
 // Unsupported is the error for a setting that an installer cannot carry.

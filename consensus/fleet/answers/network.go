@@ -37,10 +37,9 @@ func Network(format string, link wire.Link, hostname string) (string, error) {
 	if write == nil {
 		return "", Check("network:" + format)
 	}
-	// Linux allows 64 bytes, and Debian's installer one less.
-	if !plain.ValidFQDN(hostname) || len(hostname) > 63 {
-		return "", fmt.Errorf("an installer cannot set the hostname %s; use up to 63 letters, digits, dashes and dots",
-			plain.Quote(hostname))
+	// Linux allows 64 bytes, and Debian's installer one less. Ubuntu leaves the domain out.
+	if !plain.ValidFQDN(hostname) || (len(hostname) > 63 && format != "netplan") {
+		return "", &Unsupported{PartHostname, "the installer takes up to 63 letters, digits, dashes and dots"}
 	}
 	n, err := networkOf(link)
 	if err != nil {

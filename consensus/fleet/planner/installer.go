@@ -62,7 +62,7 @@ func checkInstaller(in planning.Input) error {
 		return p.cannotCarry("network_config", "a network configuration file", "", "--without network-config")
 	case set.UserData != "" && !p.uses("user_data"):
 		return p.cannotCarry("user_data", "user data", "user_data", "--without user-data")
-	case hasNewName && !p.uses("name"):
+	case hasNewName && !p.uses("name", "network:kickstart", "network:proxmox-fqdn"):
 		return p.cannotCarry("hostname", "hostname "+in.Hostname, "name", "--without names")
 	case slices.ContainsFunc(set.SSHKeys, isMissing) && !p.uses("keys"):
 		return p.cannotCarry("ssh_keys", "the SSH keys", "keys", "--without ssh-keys")

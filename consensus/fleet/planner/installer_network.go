@@ -88,6 +88,8 @@ func describePart(part string, m *planning.Machine) (setting, fix string) {
 		return "the DNS servers in the record", "lpmos machine set " + m.Name + " --dns ''"
 	case part == answers.PartDNS:
 		return "the DNS servers", "--dns none"
+	case part == answers.PartHostname:
+		return "the hostname", "lpmos machine rename " + m.Name + " NAME"
 	case part == answers.PartSearch:
 		return "the search domains", "--search none"
 	case part == answers.PartMTU:
