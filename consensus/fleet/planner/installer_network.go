@@ -182,7 +182,9 @@ func (p installer) networkFormats() (formats []string) {
 	return formats
 }
 
-func (p installer) needsStatic() bool { return slices.ContainsFunc(p.networkFormats(), answers.NeedsStatic) }
+func (p installer) needsStatic() bool {
+	return slices.ContainsFunc(p.networkFormats(), answers.NeedsStatic)
+}
 
 // WithRecordedAddress returns the input with the address in the machine's record as a static IP, if nothing else was
 // asked for, and the installer would otherwise make a static IP of its DHCP lease.
