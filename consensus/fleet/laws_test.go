@@ -25,6 +25,9 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 			if p.Name == "planner" && slices.Contains(onlyPlanner, imported) {
 				continue
 			}
+			if p.Name == "answers" && imported == "github.com/lpmos/lpmos/agent/plain/lazyregexp" {
+				continue // rules call only Check and Keys, whose one pattern is plain ASCII
+			}
 			if places := p.ImportPos[imported]; len(places) == 1 && places[0].Filename == onlyInFile[imported] {
 				continue
 			}

@@ -41,7 +41,9 @@ func installerTask(id string) CreateTask {
 	return CreateTask{ID: id, TargetMAC: mac1, PhoneToken: "token-" + id, Spec: Spec{Settings: set, Hostname: "web1"}}
 }
 
-func (r *rig) takeInstaller(task string) TakeBoot { return TakeBoot{MAC: mac1, ID: r.task(task).runID()} }
+func (r *rig) takeInstaller(task string) TakeBoot {
+	return TakeBoot{MAC: mac1, ID: r.task(task).runID()}
+}
 
 // handOver runs a task up to the start of its installer.
 func (r *rig) handOver(b CreateTask) {

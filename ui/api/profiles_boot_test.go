@@ -71,5 +71,5 @@ func TestAProfileOverridesAPresetsImageAndDropsNoOtherSetting(t *testing.T) {
 func TestAPoolInstallsNoProfile(t *testing.T) {
 	r := newReviewRack(t)
 	r.ask("PUT /pools/lab", `{"machines":["m0"]}`, 200)
-	r.ask("POST /pools/lab/allocations", `{"purpose":"test","count":1,"install":{"settings":{"profile":"ks"}}}`, 400, "cannot install with profile ks")
+	r.ask("POST /pools/lab/allocate", `{"purpose":"test","count":1,"install":{"settings":{"profile":"ks"}}}`, 400, "cannot install with profile ks")
 }

@@ -266,7 +266,7 @@ func TestAProfileIsApprovedForTheDiskOfItsReview(t *testing.T) {
 			hash := r.reviewOfPreview("GET /machines/m0/boot?profile=ks&disk="+asked, "").row.PlanHash
 			r.ask("POST /machines/m0/boot", map[string]string{"profile": "ks", "plan_hash": hash, "disk": asked}, 200)
 			r.node.Cluster.View(func(st *fleet.State) {
-				if got := st.Machine("m0").NextBoot.Plan.Erase.Serial; got != want {
+				if got := st.OpenTask(st.Machine("m0")).Plan.Erase.Serial; got != want {
 					t.Errorf("got disk %s, want %s", got, want)
 				}
 			})

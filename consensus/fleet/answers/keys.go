@@ -2,11 +2,12 @@ package answers
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 // keyFormats say how each key is written, and what separates the keys. TOML's list ends in a comma, so that more
@@ -46,7 +47,7 @@ func Keys(format string, keys []string) (string, error) {
 }
 
 // keyLine matches a key without its comment, if its options are safe in every format.
-var keyLine = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9,-]* )?(ssh|ecdsa|sk)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+$`)
+var keyLine = lazyregexp.New(`^([a-zA-Z][a-zA-Z0-9,-]* )?(ssh|ecdsa|sk)-[a-z0-9@.-]+ [A-Za-z0-9+/=]+$`)
 
 // SafeKeys returns lines of an authorized_keys file without their comments, for files that installers and shells
 // read. Options with quotes are an error: they restrict the key, so they cannot be left out.

@@ -1,16 +1,17 @@
 package answers
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
 var (
-	comment = regexp.MustCompile(`(?m)(^|[ \t])#.*$|(?s:<!--.*?-->)`)
+	comment = lazyregexp.New(`(?m)(^|[ \t])#.*$|(?s:<!--.*?-->)`)
 	// locked matches the kickstart commands that disable the password that they set.
-	locked = regexp.MustCompile(`(?m)^[ \t]*(rootpw|user)[ \t](.*[ \t])?--lock\b.*$`)
-	login  = regexp.MustCompile(`(?m)` + strings.Join([]string{
+	locked = lazyregexp.New(`(?m)^[ \t]*(rootpw|user)[ \t](.*[ \t])?--lock\b.*$`)
+	login  = lazyregexp.New(`(?m)` + strings.Join([]string{
 		`\b(ssh|ecdsa|sk)-[a-z0-9@.-]+[ \t]+AAAA`,
 		`(^|[^!*])\$(1|2[abxy]|5|6|7|g?y)\$[\w./=,$-]+\$[\w./]+`,                         // a crypt(3) hash
 		`^[ \t]*rootpw([ \t]+--[a-z-]+)*[ \t]+["']?[^\s"'!*-]`,                           // kickstart and ESXi

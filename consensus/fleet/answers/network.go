@@ -2,12 +2,13 @@ package answers
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 var networkFormats = map[string]func(network) string{
@@ -136,4 +137,4 @@ func isIPv4Prefix(text string) bool {
 	return err == nil && prefix.Addr().Is4()
 }
 
-func (n network) netmask() string { return net.IP(net.CIDRMask(n.address.Bits(), 32)).String() }
+func (n network) netmask() string { return planning.Netmask(strconv.Itoa(n.address.Bits())) }
