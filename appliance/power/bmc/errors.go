@@ -38,6 +38,7 @@ type Error struct {
 	BIOSJob    bool          // for KindBusy: the same for a running BIOS job
 	Advisory   bool          // from Check: a person may have the power cut regardless
 	Lasting    bool          // nothing but a change of the BMC's settings will help
+	Rejected   bool          // from SendVolumeChange: the BMC has certainly not carried out the request, and will not
 
 	needsNewPassword bool
 }
@@ -57,6 +58,12 @@ func MayPass(err error) bool {
 func IsBIOSJob(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.BIOSJob
+}
+
+// IsRejected reports whether a volume change has certainly had no effect.
+func IsRejected(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Rejected
 }
 
 // KindOf returns the kind of an *Error, and "" for anything else.
