@@ -12,6 +12,8 @@ type redfishDriver struct {
 	sent sentReset
 
 	sharedSerial bool // of a system that was named
+
+	controllers map[string]controllerLinks // by Controller.ID, from the last call of Storage; nil if that failed
 }
 
 func openRedfish(ctx context.Context, t Target, p patience) (*redfishDriver, error) {

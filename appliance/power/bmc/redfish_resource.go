@@ -55,8 +55,8 @@ type resource struct {
 		Oem    map[string]action
 	}
 
-	Bios         link // of a ComputerSystem
-	BootProgress struct{ LastState string }
+	Bios, Storage link // of a ComputerSystem
+	BootProgress  struct{ LastState string }
 
 	SecureBoot       link  // of a ComputerSystem
 	SecureBootEnable *bool // of that resource
@@ -80,7 +80,10 @@ type resource struct {
 	Messages              []message
 	Oem                   struct {
 		Dell struct{ JobState, JobType string }
-		Hpe  struct{ PostState string } // of a ComputerSystem
+		Hpe  struct { // of a ComputerSystem
+			PostState string
+			Links     struct{ SmartStorage link }
+		}
 	}
 	Payload struct{ TargetURI string }
 

@@ -8,7 +8,8 @@ import (
 
 // StorageReader is a Driver that can list controllers, volumes and drives.
 type StorageReader interface {
-	// Storage takes up to 60 requests. It fails rather than return a part.
+	// Storage takes up to 60 requests for a usual server. It fails rather than return a part, and also while the
+	// machine is off or booting.
 	Storage(ctx context.Context) (hwraid.Storage, error)
 }
 
