@@ -25,6 +25,7 @@ func (b *BMC) post() {
 	if s.hasJob {
 		delay += b.config.POSTTime
 	}
+	delay += b.startStagedRAIDJob(delay)
 	s.postEnds = time.Now().Add(delay)
 	if b.config.OnPOST != nil {
 		b.config.OnPOST(b.pxeWorks(), delay)
@@ -33,6 +34,7 @@ func (b *BMC) post() {
 
 // settlePOST ends a POST whose time is up, or that has lost its power.
 func (b *BMC) settlePOST() {
+	b.settleRAIDJob()
 	s := &b.bios
 	hangs := s.hasJob && b.has("bios-job-hangs")
 	switch {

@@ -39,6 +39,7 @@ type Config struct {
 	Health         string        // OK if empty
 	UEFI           bool          // such a machine ignores an override that asks for a BIOS boot
 	Delay          time.Duration // of the fault "slow"; 30 s if zero
+	Latency        time.Duration // of every request that "slow" would delay
 	SharedKey      bool          // its certificate has the key of all others with this setting
 	// BootMedium, if set, gives the BMC virtual media. It takes the place of Host.PowerOn for a start from them.
 	BootMedium func(*io.SectionReader) error
@@ -55,6 +56,8 @@ type Config struct {
 	POSTTime           time.Duration // until pending settings are applied; a Dell's BIOS job takes as long again
 	// OnPOST, if set, is told before each power-on whether PXE will work on the cabled NIC, and how long until the boot.
 	OnPOST func(pxe bool, delay time.Duration)
+	// RAID, if set, gives the machine a RAID controller.
+	RAID *RAID
 }
 
 // BMC is one machine's controller. Both protocols show the same state.
@@ -70,6 +73,7 @@ type BMC struct {
 	mu         sync.Mutex
 	account    account
 	bios       biosState
+	storage    storage
 	override   override
 	light      bool
 	slots      [2]medium
@@ -105,6 +109,7 @@ func New(config Config) *BMC {
 	b.bios = newBIOS(config)
 	b.ipmi = newIPMI(config)
 	_ = b.SetFaults() // only an unknown name fails
+	b.initStorage()
 	return b
 }
 
@@ -140,10 +145,14 @@ func (b *BMC) password() string {
 }
 
 func (b *BMC) delay(ctx context.Context) {
+	delay := b.config.Latency
 	if b.has("slow") {
+		delay = cmp.Or(b.config.Delay, 30*time.Second)
+	}
+	if delay > 0 {
 		select {
 		case <-ctx.Done():
-		case <-time.After(cmp.Or(b.config.Delay, 30*time.Second)):
+		case <-time.After(delay):
 		}
 	}
 }

@@ -116,6 +116,9 @@ func (b *BMC) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		a = b.route(w.Header(), r, body)
 	}
 	b.requests.Add(-1)
+	if a.status == noAnswer {
+		panic(http.ErrAbortHandler)
+	}
 
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("OData-Version", "4.0")
@@ -143,6 +146,8 @@ func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 		return b.get(header, path, r.URL.RawQuery)
 	case r.Method == http.MethodPost && path == sessionsPath:
 		return b.login(header, body)
+	case b.isVolumeChange(r.Method, path):
+		return b.changeVolumes(header, r, body.all)
 	case !b.authorized(r):
 		return refuse(http.StatusUnauthorized, "NoValidSession", "There is no valid session.")
 	case b.account.mustChange && r.Method != http.MethodDelete:
@@ -159,6 +164,8 @@ func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 		return b.patch(path, r.Header.Get("If-Match"), body)
 	case r.Method == http.MethodPost && path == resetPath:
 		return b.inTask(header, b.reset(r.Header.Get("If-Match"), body.ResetType))
+	case r.Method == http.MethodDelete && strings.HasPrefix(path, dellJobsPath+"/"):
+		return b.deleteRAIDJob(path)
 	case r.Method == http.MethodDelete && strings.HasPrefix(path, sessionsPath+"/"):
 		maps.DeleteFunc(b.sessions, func(_ string, s *session) bool { return s.path == path })
 		return done()

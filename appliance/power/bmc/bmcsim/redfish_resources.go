@@ -23,6 +23,7 @@ func (b *BMC) get(header http.Header, at, query string) answer {
 	b.addVendor(at, body)
 	b.addMedia(at, body)
 	b.addBIOSLinks(at, body)
+	b.addStorageLinks(at, body)
 	body["@odata.id"], body["Id"] = at, path.Base(at)
 	if body["Name"] == nil {
 		body["Name"] = path.Base(at)
@@ -41,6 +42,8 @@ func (b *BMC) refusesToShow(at string) (refusal answer, refused bool) {
 	unavailable := refuse(http.StatusServiceUnavailable, "ServiceTemporarilyUnavailable", "That part does not answer.")
 	switch {
 	case at == systemPath && b.has("system-fails"), at == boardPath && !b.config.Host.IsOn(), at == tasksPath && b.has("tasks-fail"):
+		return unavailable, true
+	case strings.HasPrefix(at, storagePath) && b.has("storage-fails"):
 		return unavailable, true
 	case isBIOSPath(at) && b.has("bios-no-licence"):
 		return refuse(http.StatusForbidden, "OemLicenseNotPassed", "This request needs another license."), true
@@ -132,7 +135,7 @@ func (b *BMC) resource(at string) object {
 		if b.bios.hasJob {
 			tasks = append(tasks, biosJobPath)
 		}
-		return b.collection(tasks...)
+		return b.collection(append(tasks, b.raidJobPaths()...)...)
 	case biosJobPath:
 		return b.biosJob()
 	case tasksPath + "/1":
@@ -150,6 +153,9 @@ func (b *BMC) resource(at string) object {
 		}
 	}
 	if body := b.biosResource(at); body != nil {
+		return body
+	}
+	if body := b.storageResource(at); body != nil {
 		return body
 	}
 	return b.mediaResource(at)

@@ -1,0 +1,135 @@
+package bmcsim
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"time"
+)
+
+const dellJobsPath = managerPath + "/Oem/Dell/Jobs"
+
+// raidJob is an iDRAC's job for one volume.
+type raidJob struct {
+	id     string
+	change volumeChange
+	staged bool
+	state  string // Scheduled, Running, Completed or Failed
+	ends   time.Time
+}
+
+// The callers of the methods in this file hold b.mu.
+
+func (b *BMC) applyTimes() []string {
+	if b.controllerIsUp() && !b.config.RAID.Staged {
+		return []string{"Immediate", "OnReset"}
+	}
+	return []string{"OnReset"}
+}
+
+func (b *BMC) openRAIDJob() *raidJob {
+	for _, job := range b.storage.jobs {
+		if job.state == "Scheduled" || job.state == "Running" {
+			return job
+		}
+	}
+	return nil
+}
+
+func (b *BMC) queueRAIDJob(header http.Header, change volumeChange, applyTime string) answer {
+	applyTime = cmp.Or(applyTime, b.applyTimes()[0])
+	switch {
+	case b.openRAIDJob() != nil:
+		return refuse(http.StatusBadRequest, "STOR023", "A configuration job already exists for the controller.")
+	case !slices.Contains(b.applyTimes(), applyTime):
+		return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The apply time is not supported.")
+	}
+	job := &raidJob{id: fmt.Sprintf("JID_%012d", change.request+1), change: change, staged: true, state: "Scheduled"}
+	if applyTime == "Immediate" {
+		job.staged = false
+		job.state = "Running"
+		job.ends = time.Now().Add(b.config.RAID.JobTime)
+	}
+	b.storage.jobs = append(b.storage.jobs, job)
+	b.settleRAIDJob()
+	header.Set("Location", tasksPath+"/"+job.id)
+	return answer{status: http.StatusAccepted}
+}
+
+// startStagedRAIDJob is part of every POST, and returns how much longer that takes. The change takes effect at once,
+// so that the machine boots with it even if nobody asks the BMC.
+func (b *BMC) startStagedRAIDJob(postTime time.Duration) time.Duration {
+	job := b.openRAIDJob()
+	if job == nil || job.state != "Scheduled" {
+		return 0
+	}
+	job.state = "Running"
+	job.ends = time.Now().Add(postTime + b.config.RAID.JobTime)
+	if b.has("raid-job-fails") {
+		job.state = "Failed"
+	} else {
+		b.applyVolumeChange(job.change)
+	}
+	return b.config.RAID.JobTime
+}
+
+// settleRAIDJob ends a job whose time is up, or that has lost its power.
+func (b *BMC) settleRAIDJob() {
+	job := b.openRAIDJob()
+	if job == nil || job.state != "Running" {
+		return
+	}
+	isDue := !time.Now().Before(job.ends) && !b.has("raid-job-hangs")
+	switch {
+	case isDue && job.staged:
+		job.state = "Completed"
+	case isDue && !b.has("raid-job-fails"):
+		job.state = "Completed"
+		b.applyVolumeChange(job.change)
+	case isDue, !b.config.Host.IsOn():
+		job.state = "Failed"
+	}
+}
+
+func (b *BMC) raidJobPaths() (paths []string) {
+	for _, job := range b.storage.jobs {
+		paths = append(paths, tasksPath+"/"+job.id)
+	}
+	return paths
+}
+
+func (b *BMC) raidJobResource(at string) object {
+	i := slices.Index(b.raidJobPaths(), at)
+	if i < 0 {
+		return nil
+	}
+	job := b.storage.jobs[i]
+	shown := map[string]struct{ taskState, message string }{
+		"Scheduled": {"Starting", "Task successfully scheduled."},
+		"Running":   {"Running", "Job in progress."},
+		"Completed": {"Completed", "Job completed successfully."},
+		"Failed":    {"Completed", "Job failed."},
+	}[job.state]
+	jobType := either(job.staged, "RAIDConfiguration", "RealTimeNoRebootConfiguration")
+	return object{
+		"Name": "Configure: " + b.storageModel().id, "TaskState": shown.taskState,
+		"TaskStatus": either(job.state == "Failed", "Critical", "OK"), "Messages": []object{{"Message": shown.message}},
+		"Oem": object{"Dell": object{"JobState": job.state, "JobType": jobType, "Message": shown.message}},
+	}
+}
+
+func (b *BMC) deleteRAIDJob(at string) answer {
+	i := slices.IndexFunc(b.storage.jobs, func(job *raidJob) bool { return job.id == path.Base(at) })
+	switch {
+	case i < 0:
+		return notFound()
+	case b.has("raid-job-stays"):
+		return internalError()
+	case b.storage.jobs[i].state == "Running":
+		return refuse(http.StatusBadRequest, "SUP0517", "A running job cannot be deleted.")
+	}
+	b.storage.jobs = slices.Delete(b.storage.jobs, i, i+1)
+	return answer{status: http.StatusOK}
+}
