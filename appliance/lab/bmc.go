@@ -44,6 +44,8 @@ type BMCState struct {
 	MediumBoots int  `json:"medium_boots,omitempty"` // those of PowerOns that were from virtual media
 	Inserted    bool `json:"inserted,omitempty"`
 	Inserts     int  `json:"inserts,omitempty"`
+
+	Storage bmcsim.StorageState `json:"storage,omitzero"`
 }
 
 // BMCs serves the BMCs of one site. They have a control socket of their own because they run where
@@ -101,7 +103,7 @@ func (s Site) BMCNetworksOf(first, count int) (networks []netip.Prefix) {
 func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
 	addr := b.site.bmcAddress(number)
 	scheme := []string{"ipmi://", "redfish://"}[number%2]
-	if config.IPMIOff {
+	if config.IPMIOff || config.RAID != nil {
 		scheme = "redfish://"
 	}
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr.String()}}
@@ -225,5 +227,6 @@ func (c *controller) snapshot() BMCState {
 	inside := c.bmc.State()
 	state.Power, state.Logins, state.Inserted = c.IsOn(), inside.Logins, inside.Inserted
 	state.Inserts = inside.Inserts
+	state.Storage = c.bmc.Storage()
 	return state
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -151,7 +152,8 @@ func virtualCD(others []wire.Disk, controller string) wire.Disk {
 // diskFile is the file behind a disk.
 type diskFile struct {
 	Disk
-	path string
+	path      string
+	isDeleted func() bool // nil unless the disk is a RAID volume
 }
 
 // diskFiles names the files of machine n: sim7.raw, sim7-2.raw and so on.
@@ -184,6 +186,9 @@ func (d diskFile) inspect(described *wire.Disk) {
 
 // open creates the disk on first use.
 func (d diskFile) open() (*os.File, error) {
+	if d.isDeleted != nil && d.isDeleted() {
+		return nil, syscall.ENODEV
+	}
 	_, err := os.Stat(d.path)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	f, err := os.OpenFile(d.path, os.O_RDWR|os.O_CREATE, 0o600)

@@ -68,15 +68,16 @@ func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape, disks []Dis
 	return h
 }
 
+const usbController = "0000:00:14.0"
+
 // addClutter adds a BMC's network card, display and virtual CD, and the firmware's flash chip. The card's MAC is
 // the machine's own and stays, so that released nodes can tell the machines apart too.
 func (h *hardware) addClutter(n int) {
-	const usb = "0000:00:14.0"
 	mac := net.HardwareAddr{0x02, 0x54, 0x0b, 0x77, byte(n >> 8), byte(n)}
-	h.inv.NICs = append(h.inv.NICs, wire.NIC{Name: "usb0", MAC: mac.String(), Driver: "cdc_ether", Bus: usb, USBVendor: "046b", Link: true})
-	h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: usb, Vendor: "8086", Device: "a1af", Class: "0c0330", Driver: "xhci_hcd"},
+	h.inv.NICs = append(h.inv.NICs, wire.NIC{Name: "usb0", MAC: mac.String(), Driver: "cdc_ether", Bus: usbController, USBVendor: "046b", Link: true})
+	h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: usbController, Vendor: "8086", Device: "a1af", Class: "0c0330", Driver: "xhci_hcd"},
 		wire.PCIDevice{Address: "0000:0c:00.0", Vendor: "1a03", Device: "2000", Class: "030000"})
-	h.inv.Disks = append(h.inv.Disks, virtualCD(h.inv.Disks, usb))
+	h.inv.Disks = append(h.inv.Disks, virtualCD(h.inv.Disks, usbController))
 	flash := wire.DIMM{Slot: "SYSTEM ROM", SizeBytes: 32 << 20, Type: wire.DIMMFlash, SpeedMTs: 33, Manufacturer: "Simulated"}
 	h.inv.Memory.DIMMs = slices.Insert(h.inv.Memory.DIMMs, 0, flash)
 }

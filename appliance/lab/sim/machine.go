@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -52,6 +53,7 @@ type machine struct {
 	hostKey string
 	pxeOff  atomic.Bool // in its BIOS settings
 	hung    atomic.Bool
+	volumes atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
 
 	installerStarts int
 
@@ -126,6 +128,7 @@ func (m *machine) run(ctx context.Context, netboot bool) {
 
 // boot is one start of the machine. Nil asks for the next.
 func (m *machine) boot(ctx context.Context, netboot bool) error {
+	m.attachVolumes()
 	if diskFirst := m.cameUp && m.r.AddBMC != nil; diskFirst && !netboot {
 		return m.disk(ctx, "")
 	}
@@ -406,11 +409,16 @@ func (m *machine) erase(ctx context.Context, grant wire.Grant, allowed func() er
 		defer m.mu.Unlock()
 		for _, d := range grant.Plan.Disks() {
 			if d.DiskID == m.plan.Erase.DiskID {
-				m.homes, m.byInstaller, m.cameUp = nil, nil, false
+				m.forgetOS()
 			}
 		}
 		return nil
 	}, nil, m.mac.String(), report)
+}
+
+// forgetOS is called when the OS disk is erased or gone. The caller holds m.mu.
+func (m *machine) forgetOS() {
+	m.homes, m.byInstaller, m.cameUp = nil, nil, false
 }
 
 func (m *machine) hasSystem() bool {

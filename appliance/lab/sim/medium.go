@@ -16,6 +16,7 @@ import (
 func (m *machine) runFromMedium(ctx context.Context, disc *io.SectionReader) {
 	m.powered = time.Now()
 	m.enter("medium")
+	m.attachVolumes()
 	cmdline, err := readAsGRUB(ctx, disc)
 	if err == nil {
 		err = m.agent(ctx, cmdline)

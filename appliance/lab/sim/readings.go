@@ -94,6 +94,9 @@ func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 		if i == 0 && m.hw.failingDisk {
 			health.Grade, health.Reason, health.MediaErrors = wire.GradeBad, "SMART predicts a failure", new(uint64(214))
 		}
+		if d.Erasing != nil && d.Erasing.RAID != "" {
+			health = wire.DiskHealth{Disk: d.ID(), Grade: wire.GradeUnknown, Reason: "the disk is a hardware RAID volume"}
+		}
 		r.Disks = append(r.Disks, health)
 	}
 	for i, nic := range quirks.NICs(&inv) {

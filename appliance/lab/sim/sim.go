@@ -38,6 +38,8 @@ type Options struct {
 	Seed     uint64            // for all randomness
 	Servers  int               // DHCP servers that have to answer before any machine powers on
 
+	// RAID gives each machine a RAID controller without volumes, in place of Disks. It needs AddBMC.
+	RAID bool
 	// Models, if any, are assigned in turn, in place of Disks, Plants and Shapes.
 	Models []Model
 	// IDs gives the first machines a MAC, a serial or both in place of their own.
@@ -78,7 +80,7 @@ func (o Options) defaults() (Options, error) {
 	if len(o.Shapes) == 0 {
 		o.Shapes = []pxeclient.Shape{pxeclient.BIOS, pxeclient.UEFI}
 	}
-	if len(o.Disks) == 0 {
+	if len(o.Disks) == 0 && !o.RAID {
 		o.Disks = []Disk{defaultDisk}
 	}
 	if o.Say == nil {
@@ -93,6 +95,8 @@ func (o Options) defaults() (Options, error) {
 		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
 	case (o.Install > 0 || o.allHaveFiles()) && o.Dir == "":
 		return o, errors.New("a directory for disk files is required to install machines")
+	case o.RAID && (o.AddBMC == nil || len(o.Disks) > 0):
+		return o, errors.New("machines with a RAID controller need a BMC, and have no other disks")
 	case o.Loss < 0 || o.Loss >= 1:
 		return o, fmt.Errorf("loss %v: must be at least 0 and less than 1", o.Loss)
 	}
@@ -182,6 +186,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 			}
 			config.BootMedium = func(disc *io.SectionReader) error {
 				return power.start(func(ctx context.Context) { m.runFromMedium(ctx, disc) })
+			}
+			if o.RAID {
+				m.addRAID(&config)
 			}
 			for _, card := range quirks.NICs(&inv) {
 				config.MACs = append(config.MACs, card.MAC)

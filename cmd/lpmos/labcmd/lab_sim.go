@@ -54,6 +54,7 @@ type fleetPlan struct {
 	BMC      bool              `json:"bmc"`
 	Unknown  bool              `json:"unknown"`
 	Factory  bool              `json:"factory"`
+	RAID     bool              `json:"raid"`
 	SlowBIOS time.Duration     `json:"slow_bios"`
 	Seed     uint64            `json:"seed"`
 	Kill     string            `json:"kill"` // the node to kill, if any
@@ -103,6 +104,9 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err != nil {
 				return &cli.UsageError{Err: fmt.Errorf("--disks %s: %w", disks, err)}
 			}
+			if p.RAID {
+				p.Disks, p.BMC = nil, true
+			}
 			p.OS, err = sim.ParseOSBehavior(behavior)
 			if err != nil {
 				return &cli.UsageError{Err: fmt.Errorf("--first-boot: %w", err)}
@@ -138,6 +142,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 				return &cli.Hinted{Err: err, Hint: "--from needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if p.Factory {
 				return &cli.Hinted{Err: err, Hint: "--factory needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
+			} else if p.RAID {
+				return &cli.Hinted{Err: err, Hint: "--raid needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if p.BMC {
 				return &cli.Hinted{Err: err, Hint: "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if expected {
@@ -174,6 +180,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "number of machines to install, using sparse files as disks; requires --image")
 	f.StringVar(&disks, "disks", "1", "`disks` per machine: a count, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
+	f.BoolVar(&p.RAID, "raid", false, "give each machine a Dell, HPE or Lenovo RAID controller with two SSDs, four HDDs and no volumes, instead of disks; implies --bmc")
 	f.IntVar(&p.GPUs, "gpus", 0, "number of GPUs in each machine")
 	f.StringSliceVar(&plants, "plant", nil, "inject a hardware fault into a machine, as `NUMBER=FAULT`; implies --bmc. Machines are numbered from 0. Available faults: "+strings.Join(sim.PlantNames(), ", "))
 	f.StringVar(&behavior, "first-boot", "", "what each installed OS does in its first boot, as a comma-separated `list` of: "+sim.OSBehaviorNames)
@@ -194,12 +201,15 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&p.Quick, "quick", false, "make UEFI machines accept the first DHCP offer instead of waiting four seconds for more")
 	f.Uint64Var(&p.Seed, "seed", 1, "random seed")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "timeout for the run; with --bmc, there is no timeout unless you set this flag")
-	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
+	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "raid", "gpus", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "first-boot", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown", "factory")
 	for _, other := range []string{"expected", "install"} {
 		cmd.MarkFlagsMutuallyExclusive("slow-bios", other)
+	}
+	for _, other := range []string{"disks", "from", "install", "expected", "factory", "slow-bios"} {
+		cmd.MarkFlagsMutuallyExclusive("raid", other)
 	}
 	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
 		cmd.MarkFlagsMutuallyExclusive("from", invented)
@@ -437,6 +447,7 @@ func labFleet() *cobra.Command {
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 			OS:      p.OS,
+			RAID:    p.RAID,
 		}
 		if err := p.place(&options); err != nil {
 			return err
