@@ -33,9 +33,9 @@ type Error struct {
 
 	Glitch     bool          // for KindRefused: the BMC has failed, and has nothing against the request
 	RetryAfter time.Duration // how long the BMC has asked to be left alone
-	Toggled    bool          // a button may have been pressed all the same, and a second press could undo that
+	Toggled    bool          // a button press or a volume change may have worked all the same, so it must not be repeated
 	Firmware   bool          // for KindBusy: a firmware job is in the way, which takes too long to wait for
-	BIOSJob    bool          // for KindBusy: the same for a running BIOS job
+	BIOSJob    bool          // for KindBusy: the same for a running BIOS or RAID job
 	Advisory   bool          // from Check: a person may have the power cut regardless
 	Lasting    bool          // nothing but a change of the BMC's settings will help
 	Rejected   bool          // from SendVolumeChange: the BMC has certainly not carried out the request, and will not
@@ -54,7 +54,7 @@ func MayPass(err error) bool {
 	return e.Kind == KindUnreachable || e.Kind == KindBusy || e.Glitch
 }
 
-// IsBIOSJob reports whether a running BIOS job has blocked a power-off.
+// IsBIOSJob reports whether a running BIOS or RAID job has blocked a power-off.
 func IsBIOSJob(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.BIOSJob

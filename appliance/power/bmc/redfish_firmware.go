@@ -23,12 +23,13 @@ var (
 	scheduledJob = lazyregexp.New(`(?i)\b(scheduled|staged)\b`)
 )
 
-// checkNoJob fails while a firmware update or a BIOS job runs, and while an update is staged, because the next start
-// would begin it. A scheduled BIOS job is waiting for that start. It also fails if the BMC has tasks and does not show them.
+// checkNoJob fails while a firmware update or a BIOS or RAID job runs, and while an update is staged, because the next
+// start would begin it. A scheduled BIOS or RAID job is waiting for that start. It also fails if the BMC has tasks and
+// does not show them.
 func (d *redfishDriver) checkNoJob(ctx context.Context) error {
-	var update, biosJob, staged error
+	var update, running, staged error
 	err := d.eachUnfinishedTask(ctx, func(task resource) (stop bool) {
-		isUpdate := firmwareJob.MatchString(task.Name + " " + task.Payload.TargetURI)
+		isUpdate := task.isFirmwareJob()
 		name := fmt.Sprintf(`"%s" (%s)`, d.target.clean(task.Name), task.TaskState)
 		updateText := "the machine was left on, because its BMC has an unfinished firmware job: " + name
 		switch {
@@ -39,19 +40,33 @@ func (d *redfishDriver) checkNoJob(ctx context.Context) error {
 			update = &Error{Kind: KindBusy, Firmware: true, Text: updateText,
 				Hint: "Wait for the job to finish or cancel it on the BMC, then try again."}
 		case task.biosJobState() == JobRunning:
-			biosJob = &Error{Kind: KindBusy, BIOSJob: true, Advisory: true,
-				Text: "the machine was left on, because its BMC was running a BIOS job: " + name,
-				Hint: "Wait for the job to finish, then try again. If it hangs, use --hard to force the power action."}
+			running = errJobRuns("BIOS", name)
+		case task.isRAIDJob() && task.volumeJobState() == JobRunning:
+			running = errJobRuns("RAID", name)
 		}
 		return update != nil
 	})
 	if errors.Is(err, errNoTaskService) {
 		return nil
 	}
-	return cmp.Or(update, err, biosJob, staged)
+	return cmp.Or(update, d.errTasksUnknown(err), running, staged)
 }
 
-var errNoTaskService = errors.New("the BMC has no task service")
+func errJobRuns(kind, name string) error {
+	return &Error{Kind: KindBusy, BIOSJob: true, Advisory: true,
+		Text: "the machine was left on, because its BMC was running a " + kind + " job: " + name,
+		Hint: "Wait for the job to finish, then try again. If it hangs, use --hard to force the power action."}
+}
+
+func (r resource) isFirmwareJob() bool {
+	return firmwareJob.MatchString(r.Name + " " + r.Payload.TargetURI)
+}
+
+var (
+	errNoTaskService       = errors.New("the BMC has no task service")
+	errTooManyTasks  error = &Error{Kind: KindRefused, Text: "the BMC has too many tasks to check for an unfinished job",
+		Hint: "Delete old tasks on the BMC."}
+)
 
 // eachUnfinishedTask fails if it may have missed a task before visit stopped it.
 func (d *redfishDriver) eachUnfinishedTask(ctx context.Context, visit func(task resource) (stop bool)) error {
@@ -67,26 +82,26 @@ func (d *redfishDriver) eachUnfinishedTask(ctx context.Context, visit func(task 
 			broken++
 		}
 		if isUnanswered(err) || broken > maxBrokenTasks || broken == len(tasks) {
-			return d.errTasksUnknown(err)
+			return err
 		}
 		if task.isUnfinished() && visit(task) {
 			return nil
 		}
 	}
 
-	switch {
-	case listErr != nil:
-		return d.errTasksUnknown(listErr)
-	case more:
-		return &Error{Kind: KindRefused, Advisory: true, Text: "the machine was left on, because its BMC has too many tasks to check for a running firmware job",
-			Hint: "Delete old tasks on the BMC, or use --hard to force the power action."}
+	if listErr == nil && more {
+		return errTooManyTasks
 	}
-	return nil
+	return listErr
 }
 
 // errTasksUnknown can be overruled only if waiting would not help: a BMC that is being updated fails in just this way.
 func (d *redfishDriver) errTasksUnknown(err error) error {
-	if isUnanswered(err) {
+	switch {
+	case errors.Is(err, errTooManyTasks):
+		return &Error{Kind: KindRefused, Advisory: true, Text: "the machine was left on, because its BMC has too many tasks to check for a running firmware job",
+			Hint: "Delete old tasks on the BMC, or use --hard to force the power action."}
+	case err == nil, isUnanswered(err):
 		return err
 	}
 	e := d.describe("list its tasks", err)
@@ -111,7 +126,7 @@ func (r resource) isStaged() bool {
 	case "New", "Pending":
 		return true
 	case "Starting":
-		saysSo := len(r.Messages) > 0 && scheduledJob.MatchString(r.Messages[len(r.Messages)-1].Message)
+		saysSo := scheduledJob.MatchString(r.lastMessage())
 		return saysSo || r.Oem.Dell.JobState == "Scheduled"
 	}
 	return false

@@ -81,8 +81,9 @@ type resource struct {
 	Oem                   struct {
 		Dell struct{ JobState, JobType string }
 		Hpe  struct { // of a ComputerSystem
-			PostState string
-			Links     struct{ SmartStorage link }
+			PostState               string
+			DeviceDiscoveryComplete struct{ DeviceDiscovery string }
+			Links                   struct{ SmartStorage link }
 		}
 	}
 	Payload struct{ TargetURI string }

@@ -127,11 +127,15 @@ func raidLevel(raidType string) string {
 	return ""
 }
 
-func (p storagePart) level() string {
-	byVolumeType := map[string]string{
+// levelsByVolumeType has the older names of the levels.
+func levelsByVolumeType() map[string]string {
+	return map[string]string{
 		"NonRedundant": "0", "Mirrored": "1", "StripedWithParity": "5", "SpannedMirrors": "10", "SpannedStripesWithParity": "50",
 	}
-	return cmp.Or(raidLevel(p.RAIDType), raidLevel(p.Raid), raidLevel(p.Oem.Lenovo.RaidLevel), byVolumeType[p.VolumeType])
+}
+
+func (p storagePart) level() string {
+	return cmp.Or(raidLevel(p.RAIDType), raidLevel(p.Raid), raidLevel(p.Oem.Lenovo.RaidLevel), levelsByVolumeType()[p.VolumeType])
 }
 
 // isRAID tells a RAID volume from a drive that is passed through, and from an NVMe namespace.

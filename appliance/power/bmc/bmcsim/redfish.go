@@ -164,8 +164,10 @@ func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 		return b.patch(path, r.Header.Get("If-Match"), body)
 	case r.Method == http.MethodPost && path == resetPath:
 		return b.inTask(header, b.reset(r.Header.Get("If-Match"), body.ResetType))
-	case r.Method == http.MethodDelete && strings.HasPrefix(path, dellJobsPath+"/"):
-		return b.deleteRAIDJob(path)
+	case r.Method == http.MethodDelete && strings.HasPrefix(path, oldJobsPath):
+		return b.deleteRAIDJob(strings.TrimPrefix(path, oldJobsPath))
+	case r.Method == http.MethodPost && path == deleteJobPath:
+		return b.deleteRAIDJob(body.all["JobID"])
 	case r.Method == http.MethodDelete && strings.HasPrefix(path, sessionsPath+"/"):
 		maps.DeleteFunc(b.sessions, func(_ string, s *session) bool { return s.path == path })
 		return done()

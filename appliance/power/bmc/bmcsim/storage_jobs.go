@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"path"
 	"slices"
 	"time"
 )
 
-const dellJobsPath = managerPath + "/Oem/Dell/Jobs"
+const (
+	jobServicePath = managerPath + "/Oem/Dell/DellJobService"
+	deleteJobPath  = jobServicePath + "/Actions/DellJobService.DeleteJobQueue"
+	oldJobsPath    = managerPath + "/Jobs/" // of an iDRAC 8, which has no job service
+)
 
 // raidJob is an iDRAC's job for one volume.
 type raidJob struct {
@@ -120,11 +123,11 @@ func (b *BMC) raidJobResource(at string) object {
 	}
 }
 
-func (b *BMC) deleteRAIDJob(at string) answer {
-	i := slices.IndexFunc(b.storage.jobs, func(job *raidJob) bool { return job.id == path.Base(at) })
+func (b *BMC) deleteRAIDJob(id any) answer {
+	i := slices.IndexFunc(b.storage.jobs, func(job *raidJob) bool { return job.id == id })
 	switch {
 	case i < 0:
-		return notFound()
+		return refuse(http.StatusBadRequest, "SUP011", "Invalid job ID.")
 	case b.has("raid-job-stays"):
 		return internalError()
 	case b.storage.jobs[i].state == "Running":

@@ -70,8 +70,8 @@ func (b *BMC) addStorageLinks(at string, body object) {
 	case managerPath:
 		body["Model"] = b.storageModel().bmcModel
 		body["FirmwareVersion"] = b.storageModel().bmcVersion
-		if b.config.Vendor == Dell {
-			body["Links"] = object{"Oem": object{"Dell": object{"Jobs": b.link(dellJobsPath)}}}
+		if b.config.Vendor == Dell && b.storageModel().bmcModel >= "14G" {
+			body["Links"] = object{"Oem": object{"Dell": object{"DellJobService": b.link(jobServicePath)}}}
 		}
 	}
 }
