@@ -298,7 +298,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			EncryptBackup: encryptBackup, Defer: state.Defer, Services: n.services, SupportBundle: n.supportBundler(),
 			Unregistered: unregisteredAdapter{n.store},
-			Backups:      n.backups, ImageIntact: n.replica.Intact, ImageLacksLogin: n.store.LacksLogin,
+			Backups:      n.backups, ImageIntact: n.replica.Intact, ImageLacksLogin: n.store.LacksLogin, ReadStorage: n.power.ReadStorage,
 			Now: state.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent,
 		ServeRelayed: n.serveRelayed})

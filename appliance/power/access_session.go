@@ -10,10 +10,15 @@ import (
 // WithSession calls use in a session with the machine's BMC, after the checks that apply to its power.
 // It works on any node.
 func (c *Controller) WithSession(ctx context.Context, m *fleet.Machine, use func(bmc.Driver, fleet.PowerReading) error) error {
+	j := &job{Controller: c, m: m}
+	return j.inSession(ctx, func() error { return use(j.driver, j.reading) })
+}
+
+func (j *job) inSession(ctx context.Context, use func() error) error {
+	m := j.m
 	if !m.HasBMC() {
 		return &bmc.Error{Kind: fleet.ProblemSetup, Text: "the machine has no BMC", Hint: "Add it with lpmos machine bmc " + m.Name + " ADDRESS"}
 	}
-	j := &job{Controller: c, m: m}
 	defer j.disconnect()
 	err := j.connect(ctx)
 	// A running request records its own readings. A rejected password is always recorded, or it would be repeated.
@@ -24,7 +29,7 @@ func (c *Controller) WithSession(ctx context.Context, m *fleet.Machine, use func
 	if err != nil {
 		return j.nameNode(err)
 	}
-	return j.nameNode(use(j.driver, j.reading))
+	return j.nameNode(use())
 }
 
 // WithBIOS is WithSession for a BMC that has BIOS settings.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -24,6 +25,8 @@ const (
 	maxPolls = 32 // BMCs that are polled at once
 	// maxSessions is high, so that the last machine of a batch reports a problem as early as the first.
 	maxSessions = 1024
+	// maxStorageReads leaves most sessions to power requests, however many readings users ask for.
+	maxStorageReads = 128
 )
 
 // Cluster is what a Controller needs of the consensus node.
@@ -76,6 +79,11 @@ type Controller struct {
 	// refusedSubstitutes keeps a password from being repeated at a device that may not be the machine's BMC.
 	refusedSubstitutes sync.Map // machine ID → Power.Seq
 
+	storageReads singleflight.Group // by machine ID
+	storageSlots chan struct{}      // one per reading that a user has asked for
+	// waitingRequests lets a reading of drives yield to the power request of another machine with the same BMC.
+	waitingRequests sync.Map // *job → the queue that it waits for
+
 	// missedPolls has the IDs of machines whose BMC was not polled, because the node's link was down.
 	missedPolls sync.Map
 
@@ -88,6 +96,7 @@ type Controller struct {
 type waits struct {
 	scan     time.Duration // between looks at the fleet
 	poll     time.Duration // between polls of an idle BMC
+	storage  time.Duration // between readings of the drives
 	status   time.Duration // between readings while the power changes
 	change   time.Duration // for the power to change
 	persist  time.Duration // for errors to pass, once a request has begun to switch
@@ -107,9 +116,9 @@ func New(cfg Config) *Controller {
 		cfg.Relay = relay.Direct(cfg.Cluster)
 	}
 	c := &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
-		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt,
+		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt, storageSlots: make(chan struct{}, maxStorageReads),
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
-			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute, biosJob: 30 * time.Minute,
+			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute, biosJob: 30 * time.Minute, storage: time.Hour,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
 	c.bootURLs = c.liveBootURLs
 	return c
@@ -159,8 +168,9 @@ type worker struct {
 	cancel   context.CancelFunc // nil once it has ended
 	nextPoll time.Time
 
-	ticket       string     // the ID of the machine's ticket when it started
-	cleanedDrive driveState // passed from job to job
+	ticket       string          // the ID of the machine's ticket when it started
+	cleanedDrive driveState      // passed from job to job
+	storage      storageSchedule // likewise
 }
 
 // lead keeps at most one goroutine per machine at work, until the term ends.
@@ -179,7 +189,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	start := func(w *worker, m *fleet.Machine) {
 		ctx, cancel := context.WithCancel(ctx)
 		w.seq, w.cancel, w.nextPoll = m.Power.Seq, cancel, time.Now().Add(c.waits.poll)
-		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns, cleanedDrive: w.cleanedDrive}
+		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns, cleanedDrive: w.cleanedDrive, storage: w.storage}
 		w.ticket = driveStateOf(m).ticket
 		work, weight := j.carryOut, 0
 		if m.Power.Request == nil {
@@ -192,7 +202,10 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			mu.Lock()
 			defer mu.Unlock()
 			w.cancel, polls = nil, polls-weight
-			w.cleanedDrive = j.cleanedDrive
+			w.cleanedDrive, w.storage = j.cleanedDrive, j.storage
+			if r := m.Power.Request; r != nil && r.Action == fleet.PowerStatus && j.awaitsFirstStorage() {
+				w.nextPoll = time.Now()
+			}
 		})
 	}
 	for plain.Sleep(ctx, c.waits.scan) == nil && c.term() == term {
@@ -201,7 +214,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 		for _, m := range c.stopOutdated(workers) {
 			w := workers[m.ID]
 			if w == nil { // spread out, so that a new leader does not poll every BMC at once
-				w = &worker{nextPoll: now.Add(c.firstPoll(m)), ticket: driveStateOf(m).ticket}
+				w = &worker{nextPoll: now.Add(placeIn(c.waits.poll, m)), ticket: driveStateOf(m).ticket}
 				workers[m.ID] = w
 			}
 			if c.Hold != nil && c.Hold(m) {
@@ -215,10 +228,10 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	}
 }
 
-// firstPoll is the machine's place in the round of polls.
-func (c *Controller) firstPoll(m *fleet.Machine) time.Duration {
+// placeIn is the machine's place in a round of polls.
+func placeIn(round time.Duration, m *fleet.Machine) time.Duration {
 	const places = 1024
-	return c.waits.poll / places * time.Duration(crc32.ChecksumIEEE([]byte(m.ID))%places)
+	return round / places * time.Duration(crc32.ChecksumIEEE([]byte(m.ID))%places)
 }
 
 // stopOutdated cancels the work that a command has overtaken, and returns the machines to look after.

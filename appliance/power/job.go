@@ -38,6 +38,8 @@ type job struct {
 
 	iso          string     // the URL of the boot ISO in the drive, if known
 	cleanedDrive driveState // when the drive was last found without the machine's ISO
+
+	storage storageSchedule
 }
 
 // errOvertaken means that the request or the leadership has changed. There is nothing to report.
@@ -56,10 +58,8 @@ func (j *job) connect(ctx context.Context) error {
 func (j *job) connectTo(ctx context.Context, t bmc.Target) error {
 	stored, _ := j.queues.LoadOrStore(j.queueKey(t), make(chan struct{}, 1))
 	queue := stored.(chan struct{})
-	select {
-	case queue <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := j.awaitQueue(ctx, queue); err != nil {
+		return err
 	}
 	select {
 	case j.sessions <- struct{}{}:
@@ -76,6 +76,19 @@ func (j *job) connectTo(ctx context.Context, t bmc.Target) error {
 	j.driver, j.queue = driver, queue
 	j.cards, j.askedCards = nil, false
 	return j.read(ctx)
+}
+
+func (j *job) awaitQueue(ctx context.Context, queue chan struct{}) error {
+	if j.leads != 0 && j.m.Power.Request != nil {
+		j.waitingRequests.Store(j, queue)
+		defer j.waitingRequests.Delete(j)
+	}
+	select {
+	case queue <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // logIn makes room for a request at a BMC that has no free session, and finds Redfish again where IPMI has gone.
@@ -150,6 +163,7 @@ func (j *job) look(ctx context.Context) error {
 	}
 	if err == nil && j.leads != 0 {
 		j.cleanDrive(ctx)
+		j.pollStorage(ctx)
 	}
 	return err
 }

@@ -35,6 +35,7 @@ var commandPages = map[string]string{
 	"lpmos machine extend":       "docs/pools.md",
 	"lpmos machine return":       "docs/pools.md",
 	"lpmos machine bios":         "docs/bios.md",
+	"lpmos machine raid":         "docs/hardware-raid.md",
 	"lpmos machine history":      "docs/checks.md#what-changed-in-a-machine",
 	"lpmos batch pause":          "docs/installing.md#rolling-reinstalls",
 	"lpmos batch resume":         "docs/installing.md#rolling-reinstalls",

@@ -195,6 +195,7 @@ var commandsOfLevel = map[int]map[string]Body{
 	LevelHistory: {
 		"note_vote":     NoteVote{},
 		"request_agent": RequestAgent{},
+		"note_raid":     NoteRAID{},
 	},
 }
 

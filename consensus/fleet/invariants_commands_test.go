@@ -24,6 +24,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 	if rapid.IntRange(0, 29).Draw(t, "about storage") == 29 {
 		return anyStorageBody(t, r, machine)
 	}
+	if r.s.level >= LevelHistory && rapid.IntRange(0, 29).Draw(t, "about RAID") == 29 {
+		return anyRAIDBody(t, r, machine)
+	}
 	if rapid.IntRange(0, 29).Draw(t, "about a fast boot") == 29 {
 		return anyFastBootBody(t, r, machine)
 	}

@@ -199,6 +199,7 @@ func writeLog(t *testing.T, name string) {
 	do(KeepInAgent{MachineIDs: []string{"m130"}})
 	do(RequestAgent{MachineIDs: []string{"m130"}})
 	do(NoteVote{NodeID: "n1"})
+	raidInLog(r, do)
 	encryptionInLog(r, do)
 	firstBootInLog(r, do)
 	keptInLog(r, do)

@@ -50,6 +50,8 @@ type Machine struct {
 	CheckAsked *CheckRequest  `json:"check_asked,omitempty"` // until it is answered
 	// FailedDisks are kept while a disk is away, too. The latest is last.
 	FailedDisks []FailedDisk `json:"failed_disks,omitempty"`
+	// RAID is nil until its BMC has listed a controller, and below LevelHistory.
+	RAID *RAIDReading `json:"raid,omitempty"`
 	// Accepted lets it be installed though it is bad, or not as the site expects.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 

@@ -11,8 +11,9 @@ import (
 type Fault struct {
 	Kind   FaultKind   `json:"kind"`
 	Disk   wire.DiskID `json:"disk,omitzero"`
-	Card   string      `json:"card,omitempty"`   // a MAC
-	Reason string      `json:"reason,omitempty"` // as the agent gave it
+	Card   string      `json:"card,omitempty"` // a MAC
+	RAID   RAIDPart    `json:"raid,omitzero"`
+	Reason string      `json:"reason,omitempty"` // as the agent gave it, or an hwraid.Health
 	At     time.Time   `json:"at,omitzero"`      // of a failed write
 }
 
@@ -29,15 +30,18 @@ const (
 	FaultMemoryTest    FaultKind = "memory_test"
 	FaultCardLink      FaultKind = "card_link"
 	FaultNodeLink      FaultKind = "node_link"
+	FaultRAIDDrive     FaultKind = "raid_drive"
+	FaultRAIDVolume    FaultKind = "raid_volume"
 	FaultBMC           FaultKind = "bmc" // it calls the machine's health Critical
 )
 
 func (f Fault) samePart(other Fault) bool {
-	return f.Kind == other.Kind && f.Disk == other.Disk && f.Card == other.Card
+	sameRAIDPart := f.RAID.Controller == other.RAID.Controller && f.RAID.ID == other.RAID.ID
+	return f.Kind == other.Kind && f.Disk == other.Disk && f.Card == other.Card && sameRAIDPart
 }
 
 func (f Fault) equal(other Fault) bool {
-	return f.samePart(other) && f.Reason == other.Reason && f.At.Equal(other.At)
+	return f.samePart(other) && f.Reason == other.Reason && f.At.Equal(other.At) && f.RAID.Serial == other.RAID.Serial
 }
 
 // Faults returns all that is known to be bad in the parts that the machine has now, part by part.
@@ -50,6 +54,7 @@ func (m *Machine) Faults() []Fault {
 			faults = append(faults, Fault{Kind: FaultDiskLost, Disk: lost.Disk})
 		}
 	}
+	faults = append(faults, m.RAID.Faults()...)
 	faults = append(faults, m.graded(wire.GradeBad)...)
 	if m.Power.Critical {
 		faults = append(faults, Fault{Kind: FaultBMC})
@@ -150,7 +155,7 @@ func (m *Machine) forgetMendedFaults() {
 	left.Faults = nil
 	for _, f := range m.Accepted.Faults {
 		rebuilt := f.Kind == FaultDiskLost && !m.Storage().Degraded()
-		if !rebuilt && !slices.ContainsFunc(good, f.samePart) {
+		if !rebuilt && !m.RAID.showsRepaired(f) && !slices.ContainsFunc(good, f.samePart) {
 			left.Faults = append(left.Faults, f)
 		}
 	}

@@ -312,8 +312,9 @@ func (s *State) indexTask(t *Task) {
 }
 
 func (s *State) putMachine(m *Machine, event EventType) {
-	m.forgetMendedFaults()
 	old := s.machines[m.ID]
+	m.dropForeignRAID(old)
+	m.forgetMendedFaults()
 	s.stampAllocation(old, m)
 	s.followOutage(old, m)
 	s.followProof(old, m)

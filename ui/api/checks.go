@@ -43,6 +43,7 @@ func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrd
 			return nil, err
 		}
 	}
+	s.readStorageForCheck(ctx, machines)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for i, m := range machines {
 			machines[i] = cmp.Or(st.Machine(m.ID), m)

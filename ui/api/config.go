@@ -157,6 +157,9 @@ type Config struct {
 	Doors      Doors
 	Emergency  Emergency
 
+	// ReadStorage, if set, updates Machine.RAID from the BMC. Its errors can be shown to any user.
+	ReadStorage func(context.Context, *fleet.Machine) error
+
 	// Signer returns the key that signs the certificates of erases.
 	Signer func() (certificate.Signer, error)
 

@@ -78,6 +78,7 @@ func New(cfg Config) (*Server, error) {
 	s.machineRoutes()
 	s.powerRoutes()
 	s.biosRoutes()
+	s.raidRoutes()
 	s.discoveryRoutes()
 	s.hostListRoutes()
 	s.siteRoutes()

@@ -15,6 +15,8 @@ func Describe(faults []fleet.Fault, m *fleet.Machine) (sentences []string) {
 		switch f.Kind {
 		case fleet.FaultDiskLost:
 			sentences = append(sentences, lostText(m, f.Disk))
+		case fleet.FaultRAIDDrive, fleet.FaultRAIDVolume:
+			sentences = append(sentences, raidText(f, m))
 		case fleet.FaultBMC:
 			sentences = append(sentences, "the BMC reports Critical health; see the BMC event log for details")
 		default:

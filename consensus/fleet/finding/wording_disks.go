@@ -36,7 +36,7 @@ var aboutDisks = Wording{
 	"profile_lacks_disks":    "profile {profile} requires {count} disks, but machine {machine} has no usable disks other than {disks}: {because}",
 	"profile_names_no_disk":  "profile {profile} does not specify a disk, so the installer or the user at the console chooses which disk to erase",
 	"profile_writes":         "profile {profile} writes to the disk itself: LPMOS passes it the selected disk but cannot enforce that choice",
-	"raid_without_disks":     "{controller} ({driver}) is a RAID controller with no virtual disk, so any attached disks are not listed|; create a virtual disk in its setup utility, or set the disks to non-RAID",
+	"raid_without_disks":     "{controller} ({driver}) is a RAID controller with no virtual disk, so any attached disks are not listed|; create one with lpmos machine raid create or in its setup utility, or set the disks to non-RAID",
 	"read_only":              "read-only",
 	"removable":              "removable|; select it explicitly to use it",
 	"several_paths":          "{name} and {others} are multiple paths to the same disk; only one path is used for writing",

@@ -89,8 +89,10 @@ func FaultNotices(m *fleet.Machine, areConcern bool) (notices []types.Notice) {
 
 func faultTitle(f fleet.Fault) string {
 	switch f.Kind {
-	case fleet.FaultDiskLost, fleet.FaultDiskReading, fleet.FaultDiskTest, fleet.FaultDiskWrite:
+	case fleet.FaultDiskLost, fleet.FaultDiskReading, fleet.FaultDiskTest, fleet.FaultDiskWrite, fleet.FaultRAIDDrive:
 		return "Failing disk"
+	case fleet.FaultRAIDVolume:
+		return "Degraded RAID volume"
 	case fleet.FaultMemoryReading, fleet.FaultMemoryTest:
 		return "Failing memory"
 	case fleet.FaultCardLink, fleet.FaultNodeLink:

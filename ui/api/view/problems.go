@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -260,6 +261,9 @@ func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Tas
 			example.NoEvent = l.needsNoEvent(p.Kind, m, t)
 			if p.Kind == types.ProblemUnreachable {
 				example.Fix = outageFix(m)
+			}
+			if p.Kind == types.ProblemBad && m.RAID != nil && !m.RAID.FaultAt.IsZero() {
+				example.Key = m.RAID.FaultAt.UTC().Format(time.RFC3339) // a second failed drive is news too
 			}
 			return example
 		})

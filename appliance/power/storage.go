@@ -1,0 +1,160 @@
+package power
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
+)
+
+// storageTimeout ends a reading at a BMC that answers very slowly.
+const storageTimeout = 5 * time.Minute
+
+// storageSchedule says when a machine's polls read its drives again. Only the leader has it, in memory.
+type storageSchedule struct {
+	source string // Machine.RAIDSource, and the system's health, at the last attempt
+	health string
+	next   time.Time
+}
+
+// pollStorage reads the drives if that is due. A failure changes nothing, and is shown when a user asks for a reading.
+func (j *job) pollStorage(ctx context.Context) {
+	now := time.Now()
+	current := storageSchedule{source: j.m.RAIDSource(), health: j.status.Health, next: now}
+	isQuiet := j.m.RAID != nil && len(j.m.RAID.Faults()) == 0 && current.health == "OK"
+	switch last := j.storage; {
+	case !j.isOn(): // drives are often replaced now
+		j.storage = current
+		return
+	case last.source == "" && isQuiet: // a new leader spreads its readings over the interval
+		current.next = now.Add(placeIn(j.waits.storage, j.m))
+		j.storage = current
+		return
+	case last.source == current.source && last.health == current.health && now.Before(last.next):
+		return
+	}
+	switch err := j.readStorage(ctx); {
+	case errors.Is(err, errStorageYielded), bmc.KindOf(err) == bmc.KindBusy, ctx.Err() != nil: // the next poll tries again
+	case err == nil, bmc.KindOf(err) != "" && !bmc.MayPass(err):
+		current.next = now.Add(j.waits.storage)
+	default:
+		current.next = now.Add(j.waits.storage / 6)
+	}
+	j.storage = current
+}
+
+// awaitsFirstStorage reports whether a request has made the first contact with a BMC that may list drives.
+func (j *job) awaitsFirstStorage() bool {
+	isNew := j.m.RAID == nil && j.storage.source != j.m.RAIDSource()
+	return isNew && j.isOn() && j.reading.Protocol == bmc.Redfish
+}
+
+// ReadStorage reads and records a machine's drives now. It works on any node. Concurrent calls share one reading,
+// which continues if ctx ends.
+func (c *Controller) ReadStorage(ctx context.Context, m *fleet.Machine) error {
+	result := c.storageReads.DoChan(m.ID, func() (any, error) {
+		if m.Power.Request != nil {
+			return nil, errStorageYielded
+		}
+		c.storageSlots <- struct{}{}
+		defer func() { <-c.storageSlots }()
+		ctx, stop := c.yieldingToPower(context.WithoutCancel(ctx), m, nil) // the login has to yield too
+		defer stop(nil)
+		j := &job{Controller: c, m: m}
+		err := j.inSession(ctx, func() error { return j.readStorage(ctx) })
+		if err != nil && ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		return nil, err
+	})
+	select {
+	case r := <-result:
+		if e, ok := errors.AsType[*bmc.Error](r.Err); ok {
+			return errors.New(e.Text + ". " + e.Hint)
+		}
+		return r.Err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+var (
+	errStorageYielded = errors.New("a power request is in progress; try again when it has finished")
+	errStorageSlow    = errors.New("the BMC took more than 5 minutes to list the drives; restarting the BMC often helps")
+)
+
+// readStorage reads and records the drives in the open session, and gives up as soon as a power request needs the BMC.
+func (j *job) readStorage(ctx context.Context) error {
+	reader, canRead := j.driver.(bmc.StorageReader)
+	if !canRead {
+		return &bmc.Error{Kind: bmc.KindRefused,
+			Text: "reading drives requires Redfish, but the machine is controlled through " + bmc.NameOf(j.reading.Protocol),
+			Hint: "If the BMC has Redfish, run lpmos machine bmc " + j.m.Name + " redfish://ADDRESS"}
+	}
+	reading, stop := j.yieldingToPower(ctx, j.m, j.queue)
+	defer stop(nil)
+	storage, err := reader.Storage(reading)
+	if reading.Err() != nil {
+		return context.Cause(reading)
+	}
+	if err != nil {
+		return err
+	}
+	return j.recordStorage(ctx, storage)
+}
+
+// yieldingToPower returns a context that ends when a power request needs the BMC, or after storageTimeout.
+func (c *Controller) yieldingToPower(ctx context.Context, m *fleet.Machine, queue chan struct{}) (context.Context, context.CancelCauseFunc) {
+	ctx, stop := context.WithCancelCause(ctx)
+	go func() {
+		for began := time.Now(); !c.isNeededForPower(m, queue); {
+			if plain.Sleep(ctx, c.waits.scan/4) != nil || time.Since(began) > storageTimeout {
+				stop(errStorageSlow)
+				return
+			}
+		}
+		stop(errStorageYielded)
+	}()
+	return ctx, stop
+}
+
+// isNeededForPower reports whether the machine has a new request, or another machine of the same BMC waits with one.
+func (c *Controller) isNeededForPower(m *fleet.Machine, queue chan struct{}) (isNeeded bool) {
+	c.Cluster.View(func(s *fleet.State) {
+		current := s.Machine(m.ID)
+		isNeeded = current == nil || current.Power.Seq != m.Power.Seq
+	})
+	for _, awaited := range c.waitingRequests.Range {
+		isNeeded = isNeeded || awaited == queue
+	}
+	return isNeeded
+}
+
+// recordStorage logs a reading of this session if it differs from the stored one.
+func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage) (err error) {
+	var stored fleet.RAIDReading
+	j.Cluster.View(func(s *fleet.State) {
+		err = s.CheckLevel(fleet.LevelHistory, "read RAID controllers")
+		if m := s.Machine(j.m.ID); m != nil && m.RAID != nil {
+			stored = *m.RAID
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if storage.ClearsFaultsBlindly(stored.Storage) {
+		return &bmc.Error{Kind: bmc.KindRefused, Glitch: true, Text: "the BMC does not report the health of a failed drive or volume now",
+			Hint: "If the BMC has just restarted, try again in a few minutes."}
+	}
+	lost := storage.LostSince(stored.Storage, stored.Lost)
+	if plain.JSON(storage) == plain.JSON(stored.Storage) && slices.Equal(lost, stored.Lost) {
+		return nil
+	}
+	_, err = j.Cluster.Propose(ctx, fleet.NoteRAID{MachineID: j.m.ID, Source: j.m.RAIDSource(), Storage: storage, Lost: lost})
+	return err
+}

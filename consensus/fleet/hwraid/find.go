@@ -1,0 +1,42 @@
+package hwraid
+
+import (
+	"cmp"
+	"slices"
+)
+
+// find returns the zero value if nothing matches.
+func find[T any](list []T, matches func(T) bool) (found T) {
+	if i := slices.IndexFunc(list, matches); i >= 0 {
+		return list[i]
+	}
+	return found
+}
+
+// ControllerByID returns a controller without an ID if there is none.
+func (s Storage) ControllerByID(id string) Controller {
+	return find(s.Controllers, func(c Controller) bool { return c.ID == id })
+}
+
+// DriveByID returns a drive without an ID if there is none.
+func (c Controller) DriveByID(id string) Drive {
+	return find(c.Drives, func(d Drive) bool { return d.ID == id })
+}
+
+// VolumeByID returns a volume without an ID if there is none.
+func (c Controller) VolumeByID(id string) Volume {
+	return find(c.Volumes, func(v Volume) bool { return v.ID == id })
+}
+
+// VolumeOf returns the first volume that the drive is a member of, or a volume without an ID.
+func (c Controller) VolumeOf(driveID string) Volume {
+	return find(c.Volumes, func(v Volume) bool { return slices.Contains(v.Drives, driveID) })
+}
+
+// Title names the controller for users.
+func (c Controller) Title() string {
+	if c.Location == "" {
+		return cmp.Or(c.Model, c.ID)
+	}
+	return cmp.Or(c.Model, c.ID) + " in " + c.Location
+}
