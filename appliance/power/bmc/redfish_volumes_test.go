@@ -350,3 +350,29 @@ func FuzzVolumeJobAndDialect(f *testing.F) {
 		}
 	})
 }
+
+func TestControllersThatAreRefusedByName(t *testing.T) {
+	t.Parallel()
+	machine := func(manufacturer, model string) storageTree {
+		return mirrorTree().with("/bmc", `{"Model":"`+model+`","FirmwareVersion":"3.01"}`,
+			"/sys", `{"PowerState":"On","Manufacturer":"`+manufacturer+`","Storage":</st>,"Links":{"ManagedBy":[</bmc>]}}`)
+	}
+	for words, tree := range map[string]storageTree{
+		"Supermicro ASPEED": machine("Supermicro", "ASPEED"),
+		"unknown vendor":    mirrorTree(),
+		"read-only":         machine("HPE", "iLO 6"),
+		"NS204i":            machine("HPE", "iLO 6").with("/st/A", `{"Name":"HPE NS204i-u Boot Controller","Volumes":</st/A/v>}`),
+		"SmartStorage": machine("HPE", "iLO 5").with(
+			"/sys", `{"PowerState":"On","Oem":{"Hpe":{"Links":{"SmartStorage":</smart>}}}}`,
+			"/smart", `{"Links":{"ArrayControllers":</arrays>}}`, "/arrays", `{"Members":[</arrays/A>]}`,
+			"/arrays/A", `{"Links":{"PhysicalDrives":</drives>}}`, "/drives", `{"Members":[</ch/2>]}`),
+	} {
+		d := tree.driver()
+		_, err := d.Storage(t.Context())
+		must(t, err)
+		_, err = d.PrepareVolumeChange(t.Context(), hwraid.Change{Action: hwraid.Delete, Controller: "A", Volume: "239"})
+		if e := expectError(t, err, KindRefused, words); MayPass(e) {
+			t.Errorf("%s: got %+v, want a lasting refusal", words, e)
+		}
+	}
+}

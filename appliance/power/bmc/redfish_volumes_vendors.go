@@ -154,6 +154,9 @@ func (d *redfishDriver) readILOCapabilities(ctx context.Context, system resource
 		RAIDTypes []string `json:"RAIDType@Redfish.AllowableValues"`
 	}
 	err = d.getInto(ctx, volumes.Creation.Capabilities[0].CapabilitiesObject.Path, &capabilities)
+	if isAbsent(err) { // the link alone shows that volumes can be created, and the controller lists its levels too
+		return nil, nil
+	}
 	return capabilities.RAIDTypes, err
 }
 
