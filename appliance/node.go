@@ -37,6 +37,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bios"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/power/discover"
+	"github.com/lpmos/lpmos/appliance/power/raid"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/reconciler"
 	"github.com/lpmos/lpmos/appliance/relay"
@@ -292,9 +293,10 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		API: api.Config{
 			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency, Networks: n.networksForAPI(),
 			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
-			BIOS:      &bios.Service{Cluster: state, Connect: n.power.WithBIOS, Pause: 2 * time.Second},
-			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
-			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
+			BIOS:        &bios.Service{Cluster: state, Connect: n.power.WithBIOS, Pause: 2 * time.Second, NewID: newTaskID},
+			RAIDPlanner: raid.Reviewer{View: state.View, Connect: n.power.WithSession},
+			Catalog:     catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
+			Sightings:   boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			EncryptBackup: encryptBackup, Defer: state.Defer, Services: n.services, SupportBundle: n.supportBundler(),
 			Unregistered: unregisteredAdapter{n.store},

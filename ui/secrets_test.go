@@ -24,7 +24,7 @@ const planted = "hunter-7f3a9c"
 
 func TestEveryTextOfTheSettingsIsPublicOrWithheld(t *testing.T) {
 	t.Parallel()
-	public := []string{"Image", "Disk", "Names", "EraseOthers", "OldData", "Erase", "EraseCommand"}
+	public := []string{"Image", "Profile", "Disk", "Names", "EraseOthers", "OldData", "Erase", "EraseCommand"}
 	for field := range reflect.TypeFor[fleet.Settings]().Fields() {
 		if field.Type.Kind() != reflect.String || slices.Contains(public, field.Name) {
 			continue

@@ -26,7 +26,7 @@ func waitFor(within time.Duration, format string, args ...any) order {
 	return order{wire.ApprovalResponse{Verdict: wire.VerdictWait, Reason: fmt.Sprintf(format, args...)}, within}
 }
 
-// verdict answers an agent: an open task decides, then a one-time boot, and otherwise it is idle.
+// verdict answers an agent: a RAID job or an open task decides, then a one-time boot, and otherwise it is idle.
 func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalResponse, time.Duration) {
 	var m *fleet.Machine
 	var t *fleet.Task
@@ -47,6 +47,10 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	switch {
 	case m == nil:
 		o = orderTo(wire.VerdictReport, "unknown agent session")
+	case m.LeavesForRAID():
+		o = orderTo(wire.VerdictReboot, "the RAID change needs a reboot")
+	case m.BMCJob.HoldsMachine():
+		o = waitFor(untilWoken, "a RAID volume is being changed; follow it at %s", s.dashboardURL())
 	case boot.Expired && t != nil && t.Undecided() && !t.InAdvance:
 		o = s.orderAfterExpiry(m, t, boot)
 	case boot.Action == fleet.BootOnce:

@@ -2,6 +2,7 @@ package power
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net"
 	"net/http"
@@ -32,7 +33,7 @@ func newBIOSRig(t *testing.T, vendor, serial string) biosRig {
 	s.racks[branch].Store("tcp 10.9.0.5", tcp.Addr().String())
 	s.declare(h, fleet.MachineEdit{Address: new("10.2.0.50"), Serial: serial}, "redfish://10.9.0.5")
 	s.want(h, "", "")
-	return biosRig{s, &bios.Service{Cluster: s.node, Connect: s.leader.WithBIOS}, h}
+	return biosRig{s, &bios.Service{Cluster: s.node, Connect: s.leader.WithBIOS, NewID: rand.Text}, h}
 }
 
 func (r biosRig) set(name, value string) (types.BIOSResult, error) {

@@ -107,6 +107,7 @@ type waits struct {
 	netboot  time.Duration // large servers test their memory for many minutes
 	medium   time.Duration // the same, and a BMC may read 50 kB a second
 	biosJob  time.Duration // for a BIOS job that delays a reboot
+	job      time.Duration // between steps of a BMC job, at most
 	search   time.Duration // between two searches of a network for missing BMCs, at least
 }
 
@@ -117,7 +118,7 @@ func New(cfg Config) *Controller {
 	}
 	c := &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt, storageSlots: make(chan struct{}, maxStorageReads),
-		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
+		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute, job: 15 * time.Second,
 			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute, biosJob: 30 * time.Minute, storage: time.Hour,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
 	c.bootURLs = c.liveBootURLs
@@ -145,11 +146,13 @@ func (c *Controller) Run(ctx context.Context) error {
 }
 
 // since is time.Since for a time from the state or from another node.
-func (c *Controller) since(t time.Time) time.Duration {
+func (c *Controller) since(t time.Time) time.Duration { return c.now().Sub(t) }
+
+func (c *Controller) now() time.Time {
 	if c.Now == nil {
-		return time.Since(t)
+		return time.Now()
 	}
-	return c.Now().Sub(t)
+	return c.Now()
 }
 
 // term returns the term in which this node leads, or 0.
@@ -167,6 +170,7 @@ type worker struct {
 	seq      uint64
 	cancel   context.CancelFunc // nil once it has ended
 	nextPoll time.Time
+	watch    jobWatch
 
 	ticket       string          // the ID of the machine's ticket when it started
 	cleanedDrive driveState      // passed from job to job
@@ -188,13 +192,19 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	workers, polls := map[string]*worker{}, 0
 	start := func(w *worker, m *fleet.Machine) {
 		ctx, cancel := context.WithCancel(ctx)
+		nextPoll := w.nextPoll
 		w.seq, w.cancel, w.nextPoll = m.Power.Seq, cancel, time.Now().Add(c.waits.poll)
 		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns, cleanedDrive: w.cleanedDrive, storage: w.storage}
 		w.ticket = driveStateOf(m).ticket
 		work, weight := j.carryOut, 0
-		if m.Power.Request == nil {
+		switch {
+		case m.Power.Request != nil:
+		case w.watch.isDue(m, time.Now()):
+			work, w.nextPoll = j.followJob, nextPoll
+		default:
 			work, weight = j.poll, 1
 		}
+		j.watch = w.watch
 		polls += weight
 		group.Go(func() {
 			work(ctx)
@@ -202,7 +212,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			mu.Lock()
 			defer mu.Unlock()
 			w.cancel, polls = nil, polls-weight
-			w.cleanedDrive, w.storage = j.cleanedDrive, j.storage
+			w.cleanedDrive, w.storage, w.watch = j.cleanedDrive, j.storage, j.watch
 			if r := m.Power.Request; r != nil && r.Action == fleet.PowerStatus && j.awaitsFirstStorage() {
 				w.nextPoll = time.Now()
 			}
@@ -220,7 +230,10 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			if c.Hold != nil && c.Hold(m) {
 				continue
 			}
-			if w.cancel == nil && (m.Power.Request != nil || polls < maxPolls && w.pollDue(m, now)) {
+			if w.cancel != nil {
+				continue
+			}
+			if m.Power.Request != nil || w.watch.isDue(m, now) || (polls < maxPolls && w.pollDue(m, now)) {
 				start(w, m)
 			}
 		}

@@ -36,7 +36,8 @@ type job struct {
 
 	bootEntries *fleet.NetbootEntries // nil if unknown
 
-	iso          string     // the URL of the boot ISO in the drive, if known
+	iso          string // the URL of the boot ISO in the drive, if known
+	watch        jobWatch
 	cleanedDrive driveState // when the drive was last found without the machine's ISO
 
 	storage storageSchedule

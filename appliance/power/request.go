@@ -16,6 +16,9 @@ import (
 // carryOut takes the machine's request from its current step to the end.
 func (j *job) carryOut(ctx context.Context) {
 	outcome, err := j.run(ctx, *j.m.Power.Request)
+	if bmc.IsBIOSJob(err) && j.m.Power.Request.IsForJob() {
+		outcome, err = "not rebooted, because a POST has already started the BIOS job", nil
+	}
 	if bmc.IsBIOSJob(err) && j.m.Power.Request.For != "" {
 		outcome, err = j.runAfterBIOSJob(ctx)
 	}

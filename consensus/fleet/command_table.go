@@ -196,6 +196,10 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_vote":     NoteVote{},
 		"request_agent": RequestAgent{},
 		"note_raid":     NoteRAID{},
+
+		"approve_raid":   ApproveRAID{},
+		"note_bmc_job":   NoteBMCJob{},
+		"cancel_bmc_job": CancelBMCJob{},
 	},
 }
 

@@ -113,7 +113,7 @@ func (m *Machine) CheckIdentity() error {
 
 func notPutAside(_ *State, a *candidate) error { return erasable(a.machine, "approved for") }
 
-// erasable refuses a machine that people have put aside. It gets no task either, since it would
+// erasable refuses a machine that people have put aside, or whose volumes are changing. It gets no task either, since it would
 // netboot and wait for an approval that nobody can give. m may be nil.
 func erasable(m *Machine, done string) error {
 	if m == nil {
@@ -124,6 +124,9 @@ func erasable(m *Machine, done string) error {
 	}
 	if m.OutOfService != "" {
 		return refuse(Conflict, "machine %s is out of service (%s), so nothing can be %s it; put it back in service first", m.Name, m.OutOfService, done)
+	}
+	if err := m.checkNoRAIDJob(); err != nil {
+		return err
 	}
 	return nil
 }

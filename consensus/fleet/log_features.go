@@ -22,6 +22,9 @@ func (s *State) CheckFeatures(b Body) error {
 			return err
 		}
 	}
+	if note, ok := b.(NoteBIOSChange); ok && note.Job != nil {
+		return s.CheckLevel(LevelHistory, "reboot for a BIOS change")
+	}
 	if approval, ok := b.(ApprovePool); ok && s.takesBlankForNew(approval) {
 		return s.CheckLevel(LevelHistory, "add a machine that was never erased to a pool")
 	}

@@ -31,6 +31,8 @@ type Machine struct {
 	KeptBMCs []KeptBMC `json:"kept_bmcs,omitempty"`
 	// BMCAccount is the last request that its agent create an account on the BMC.
 	BMCAccount *BMCAccount `json:"bmc_account,omitempty"`
+	// BMCJob is its open or last change of BIOS settings or RAID volumes.
+	BMCJob *BMCJob `json:"bmc_job,omitempty"`
 	// StartTimes wait here for its task to begin.
 	StartTimes *StartTimes `json:"start_times,omitempty"`
 
@@ -341,7 +343,7 @@ func (m *Machine) Actions(t *Task) (can []string) {
 	switch {
 	case m.IDConflict != "":
 		can = append(can, "resolve")
-	case t != nil && t.Open(), m.Protected, m.OutOfService != "":
+	case t != nil && t.Open(), m.Protected, m.OutOfService != "", m.BMCJob.HoldsMachine():
 	default:
 		can = append(can, "install")
 	}

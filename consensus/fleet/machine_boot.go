@@ -70,6 +70,8 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	expired := m.approvalExpired(t, now) && m.MayHaveOS()
 	installer := BootOfTask(t)
 	switch {
+	case m.BMCJob.HoldsMachine():
+		d.Action, d.Reason = BootAgent, "a RAID volume is being changed"
 	case t.InstallerRuns() && !m.asked(now):
 		d.Action, d.Reason = BootLocal, "task "+t.ID+" has started the installer of profile "+t.Spec.Profile
 	case installer != nil && installer.Ready(now) && !expired:
@@ -112,6 +114,9 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	}
 	if d.Action == BootAgent && m.Netboots >= maxNetboots {
 		d.Action, d.Reason = BootHold, holdText
+		if m.BMCJob.HoldsMachine() {
+			return d
+		}
 		if t == nil && !m.Unfinished { // it has nothing to do
 			d.Action = BootLocal
 		}

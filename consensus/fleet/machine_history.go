@@ -70,7 +70,12 @@ func (s *State) followHardware(old, m *Machine, partChanges []HardwareChange, c 
 		if h.Part == PartDisk && m.isPooled() {
 			m.HoldersData = true // a disk may be back from another machine
 		}
-		if h.HadData {
+		isReplaced := false // by a RAID change that was approved for its data
+		if h.Part == PartDisk && h.Is == "" && old.predatesRAIDChange() {
+			m.forgetOSOn([]wire.DiskID{h.Disk})
+			isReplaced = slices.Contains(old.BMCJob.RAID.Disks, h.Disk)
+		}
+		if h.HadData && !isReplaced {
 			m.MissingDisks = newest(m.MissingDisks, h.Disk)
 			s.record(c, audit.Record{Machine: m.ID, Serial: m.IDs.Serial, Disks: []string{h.Name}},
 				audit.Fact{Kind: "machine.disk_left", Args: audit.Args{"machine": m.Name, "disk": h.Name}})

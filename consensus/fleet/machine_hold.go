@@ -45,7 +45,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 		m := *old
 		m.Netboots, m.Held = counted(m.Netboots, c.At)
 		s.timeNetboot(&m, c.At)
-		if s.TaskForMAC(mac) == nil && !m.Unfinished {
+		if s.TaskForMAC(mac) == nil && !m.Unfinished && !m.BMCJob.HoldsMachine() {
 			m.Held = nil // it has nothing to do and may boot its disk
 		}
 		s.putMachine(&m, EventMachine)

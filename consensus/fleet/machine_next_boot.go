@@ -223,6 +223,8 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	switch t := s.tasks[m.TaskID]; {
 	case m.IDConflict != "":
 		return nil, m.CheckIdentity()
+	case m.BMCJob.HoldsMachine():
+		return nil, m.checkNoRAIDJob()
 	case t.InstallerRuns() && p.Kind == ProfileAgent: // its report fails the task, which can then be retried
 	case t != nil && t.Open():
 		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)

@@ -304,6 +304,9 @@ func (s *State) CheckForget(m *Machine) error {
 	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
 		return refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
 	}
+	if err := m.checkNoRAIDJob(); err != nil {
+		return err
+	}
 	if m.Protected {
 		return refuse(Conflict, "cannot forget machine %s because it is protected; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
 	}

@@ -10,7 +10,7 @@ func (s *State) noteUnasked(m *Machine, isNew bool, b ReportMachine, at time.Tim
 	isDeclared := !isNew && m.Expected()
 	switch {
 	case s.level < LevelDefaults:
-	case isDeclared || m.NextBoot != nil || b.Ticket != "":
+	case isDeclared || m.NextBoot != nil || b.Ticket != "" || m.BMCJob.HoldsMachine():
 		m.UnaskedSince = time.Time{}
 	case m.BootID != b.BootID:
 		m.UnaskedSince = at

@@ -134,6 +134,10 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case NoteBIOSChange:
 		return machine(b.MachineID)
+	case CancelBMCJob:
+		return machine(b.MachineID)
+	case ApproveRAID:
+		return s.checkAllShown(c, b.machineIDs()...)
 	case BeginBMCSetup:
 		return machine(b.MachineID)
 	case OpenConsole:

@@ -141,6 +141,8 @@ type PowerRequest struct {
 	OnTrust bool `json:"on_trust,omitempty"`
 	// AfterFastBoot says that it restarts a machine that has been silent since its fast boot.
 	AfterFastBoot bool `json:"after_fast_boot,omitempty"`
+	// ForJob says that it applies the settings of a BIOSJob.
+	ForJob bool `json:"for_job,omitempty"`
 	// StuckSince is set if it reboots a machine whose bootloader has failed: when that was downloaded.
 	StuckSince time.Time `json:"stuck_since,omitzero"`
 	// CutBarred says that the machine has been protected since a person asked. The request may finish what the
@@ -148,6 +150,11 @@ type PowerRequest struct {
 	CutBarred bool `json:"cut_barred,omitempty"`
 	// BootEntries is nil if the BMC lists none, and below LevelObserved.
 	BootEntries *NetbootEntries `json:"boot_entries,omitempty"`
+}
+
+// NetbootEntries are the firmware's network boot entries, as the BMC listed them before a power-on.
+type NetbootEntries struct {
+	Names []string `json:"names,omitempty"`
 }
 
 // Doing says what is happening.
@@ -158,7 +165,9 @@ func (r *PowerRequest) Doing() string {
 	return DisplayText(r.Step.String())
 }
 
-func (r *PowerRequest) byPerson() bool { return r.For == "" && !r.BringsBack && !r.AfterFastBoot }
+func (r *PowerRequest) byPerson() bool {
+	return r.For == "" && !r.BringsBack && !r.AfterFastBoot && !r.ForJob
+}
 
 // cuts reports whether it takes the power from a machine that is running.
 func (r *PowerRequest) cuts() bool { return r.Action == PowerOff || r.Action == PowerCycle }

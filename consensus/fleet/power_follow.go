@@ -65,6 +65,9 @@ func (m *Machine) waitingFor(t *Task) *Consent {
 func (m *Machine) IsPutAside() bool { return m.Protected || m.OutOfService != "" }
 
 func (s *State) needOf(m *Machine) need {
+	if m.BMCJob.HoldsMachine() {
+		return m.needOfRAIDJob()
+	}
 	t := s.tasks[m.TaskID]
 	consent := m.waitingFor(t)
 	if consent == nil {
@@ -144,7 +147,7 @@ func (s *State) followMachine(old *Machine, c Command) {
 			m.Power.noteNetboot(n, c.At)
 		}
 	case LeaveAgent:
-		agentLeft = m.NextBoot != nil || s.tasks[m.TaskID].LeavesForInstaller()
+		agentLeft = m.NextBoot != nil || s.tasks[m.TaskID].LeavesForInstaller() || m.LeavesForRAID()
 	case NotePower:
 		if s.level >= LevelDefaults && s.level < LevelHistory { // since then, only a reboot or a dismissal ends it
 			m.endMissedReboot(c.At)

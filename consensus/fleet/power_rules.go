@@ -207,6 +207,8 @@ func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Er
 		return refuse(Conflict, "machine %s has no BMC; use its power button, or ask an admin to add the BMC: lpmos machine bmc %[1]s ADDRESS", m.Name)
 	case !m.HasBMC() && r.Action != PowerOn:
 		return refuse(Conflict, "machine %s uses Wake-on-LAN, which can only power it on", m.Name)
+	case r.starts() && m.BMCJob.MayBeStaged():
+		return m.checkNoRAIDJob()
 	case r.cuts():
 		return s.checkCut(m, r, at)
 	}

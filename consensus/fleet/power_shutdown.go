@@ -61,7 +61,7 @@ func (m *Machine) bringBack(at time.Time) {
 		p.Seq++
 		return
 	}
-	if !p.OwesStart() || p.Request.Switches() || p.Failed() != nil {
+	if !p.OwesStart() || p.Request.Switches() || p.Failed() != nil || m.BMCJob.MayBeStaged() {
 		return
 	}
 	if m.OutOfService != "" { // somebody may have their hands in it

@@ -137,6 +137,9 @@ func (s *State) stepProblem(m *Machine, step PowerStep, at time.Time) *PowerProb
 	if err := s.checkCut(m, r, at); err != nil && step <= PowerCut {
 		return &PowerProblem{Kind: ProblemRefused, Text: err.Message}
 	}
+	if step == PowerStart && m.BMCJob.MayBeStaged() && m.BMCJob.Interruption != "" {
+		return &PowerProblem{Kind: ProblemRefused, Text: "it was left off, because its BMC may hold a RAID job that is no longer approved"}
+	}
 	if r.OnTrust && r.Step == PowerCheck && step <= PowerCut && m.BMCUnverified() {
 		return &PowerProblem{Kind: ProblemRefused, Text: "it was left running, because its BMC is not verified (" + m.Power.Identity.String() + ")",
 			Hint: "If that is this machine, ask for the restart again."}

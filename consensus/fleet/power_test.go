@@ -199,6 +199,9 @@ func TestASystemThatAnswersEndsTheWaitForANetboot(t *testing.T) {
 
 // anyPowerBody is anyBody for BMCs and power.
 func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
+	if m := r.s.Machine(machine); m != nil && m.HasBMC() && r.s.level >= LevelHistory && rapid.Bool().Draw(t, "job") {
+		return anyJobBody(t, r, m)
+	}
 	switch m, kind := r.s.Machine(machine), rapid.IntRange(0, 5).Draw(t, "power kind"); {
 	case m != nil && kind == 0 && r.s.level >= LevelObserved && rapid.Bool().Draw(t, "bios"):
 		return NoteBIOSChange{MachineID: machine, Changes: []BIOSChange{{Name: "Pxe", Old: "Off", New: "On"}}}
@@ -224,6 +227,7 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 }
 
 func checkPower(t *rapid.T, s *State, m *Machine) {
+	checkJob(t, s, m)
 	r, task := m.Power.Request, s.Task(m.TaskID)
 	switch {
 	case task != nil && task.InAdvance && task.Status == wire.StatusInstalling:

@@ -127,6 +127,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		s.followRecoveryKeys(c, s.events[before:])
 		s.followBMCAccounts(c, s.events[before:])
 		s.followFastBoots(c, s.events[before:])
+		s.followBMCJobs(c, s.events[before:])
 		s.followPower(c, s.events[before:])
 		s.followBatches(c, s.events[before:])
 		s.queueChanges(c, s.events[before:])

@@ -64,8 +64,25 @@ func (s *Server) changeBIOS(ctx context.Context, in *changeBIOSIn) (*struct{ Bod
 	case s.cfg.BIOS == nil:
 		return nil, errNoBIOSService()
 	}
+	if in.Body.Restart && !in.Body.DryRun {
+		if err := s.confirmBIOSPower(m, &in.Body.ShownPower); err != nil {
+			return nil, err
+		}
+	}
 	result, err := s.cfg.BIOS.Change(ctx, m, in.Body)
 	return &struct{ Body types.BIOSResult }{result}, err
+}
+
+// confirmBIOSPower fills in the default, and counts the shutdown. A machine that runs the agent is rebooted too.
+func (s *Server) confirmBIOSPower(m *fleet.Machine, shown *types.ShownPower) error {
+	if shown.Power == "" {
+		shown.Power = fleet.ChangeRestart
+		if m.IsOff() {
+			shown.Power = fleet.ChangePowerOn
+		}
+	}
+	_, err := s.confirmedPower(*shown, m, true)
+	return err
 }
 
 func (s *Server) compareBIOS(ctx context.Context, in *struct{ Body types.Selection }) (*struct{ Body types.BIOSComparison }, error) {

@@ -141,21 +141,22 @@ type Config struct {
 	// ImageLacksLogin reports whether an image is known to have no password or authorized key. It may be nil.
 	ImageLacksLogin func(digest string) bool
 
-	Cluster    Cluster
-	Images     Images
-	ImageData  http.Handler // serves /manifest/DIGEST and /chunk/DIGEST
-	Catalog    Catalog
-	Sightings  Sightings
-	Contact    Contact
-	Membership Membership
-	Leases     Leases
-	Networks   Networks
-	BMCs       BMCs
-	Discoverer Discoverer
-	BIOS       BIOSService
-	Recorder   Recorder
-	Doors      Doors
-	Emergency  Emergency
+	Cluster     Cluster
+	Images      Images
+	ImageData   http.Handler // serves /manifest/DIGEST and /chunk/DIGEST
+	Catalog     Catalog
+	Sightings   Sightings
+	Contact     Contact
+	Membership  Membership
+	Leases      Leases
+	Networks    Networks
+	BMCs        BMCs
+	Discoverer  Discoverer
+	BIOS        BIOSService
+	RAIDPlanner RAIDPlanner
+	Recorder    Recorder
+	Doors       Doors
+	Emergency   Emergency
 
 	// ReadStorage, if set, updates Machine.RAID from the BMC. Its errors can be shown to any user.
 	ReadStorage func(context.Context, *fleet.Machine) error

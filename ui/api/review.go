@@ -60,7 +60,7 @@ func machineNotices(m *fleet.Machine, restore *types.LostChanges) []types.Notice
 	if m == nil {
 		return nil
 	}
-	notices := view.TroubleNotices(m)
+	notices := append(view.TroubleNotices(m), view.BMCJobNotices(m)...)
 	if m.IDConflict != "" {
 		text := "machine " + m.Name + " has an ID conflict, so this may be the wrong hardware: " + fleet.DisplayText(m.IDConflict)
 		notices = append(notices, view.Notices(types.NoticeDanger, "ID conflict", text)...)

@@ -79,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 	s.powerRoutes()
 	s.biosRoutes()
 	s.raidRoutes()
+	s.raidChangeRoutes()
 	s.discoveryRoutes()
 	s.hostListRoutes()
 	s.siteRoutes()

@@ -22,6 +22,7 @@ import (
 type plan struct {
 	types.BIOSResult
 	values map[string]any // to send
+	jobID  string         // if it has made a job
 }
 
 func (p *plan) isNoOp() bool { return len(p.Names(types.BIOSUnchanged)) == len(p.Changes) }

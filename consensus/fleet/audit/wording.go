@@ -25,6 +25,13 @@ var CurrentWording = Wording{
 
 		"bios.change_requested": "{by} requested BIOS changes: {changes}",
 
+		"bmc_job.approved":       "{approvers:people} approved {change} on machine {machine}[reboots|, with a reboot][over_cap|, overriding the approval cap][needs_second|; a second approver is required][token_owner|; the token belongs to {token_owner}]",
+		"bmc_job.reboot_allowed": "{by} allowed a [reboots|reboot][!reboots|power-on] of machine {machine} for {change}",
+		"bmc_job.sent":           "the request for {change} is being sent to the BMC of machine {machine}",
+		"bmc_job.withdrawn":      "the approval of {change} on machine {machine} ended after the request was sent: {reason}",
+		"bmc_job.ended":          "{change} on machine {machine} [done|completed][failed|failed][cancelled|was cancelled][reason| ({reason})][problem|: {problem}]",
+		"bmc_job.dismissed":      "{by} dismissed the failure of {change} on machine {machine}",
+
 		"cluster.promotion_cleared": "{by} cleared the promotion of node {node}",
 
 		"cluster.network_added":   "{by} added relayed network {network}: {set}",
@@ -233,6 +240,19 @@ var CurrentWording = Wording{
 
 	Phrases: map[string]string{
 		"bios.setting": `{name} from "{old}" to "{new}"`,
+		"bios.job":     "the BIOS change of {names}",
+		"raid.create":  "creating a RAID {level} volume from drives {drives}",
+		"raid.delete":  "deleting RAID volume {volume} with drives {drives}",
+
+		"job_cancelled":  "an admin cancelled it",
+		"job_overridden": "an admin closed it without confirmation from the BMC",
+		"job_expired":    "the approval expired",
+		"job_timed_out":  "it timed out",
+		"job_put_aside":  "the machine was protected or taken out of service",
+		"job_other_work": "the machine was given other work",
+		"job_switched":   "a user changed the machine's power",
+		"job_restored":   "the cluster was restored from a backup",
+		"job_lost_bmc":   "the machine's BMC was removed",
 
 		"part_came":     "{part:word} {name} was added ({is})",
 		"part_went":     "{part:word} {name} was removed ({was})[had_data| and may contain data]",

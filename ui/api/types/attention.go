@@ -15,6 +15,7 @@ const (
 	ProblemUserData    ProblemKind = "user_data"
 	ProblemUnreported  ProblemKind = "unreported" // the storage report is overdue
 	ProblemBMC         ProblemKind = "bmc"
+	ProblemBMCJob      ProblemKind = "bmc_job" // a BIOS or RAID change
 	ProblemStopped     ProblemKind = "stopped" // a rollout
 	ProblemRevoked     ProblemKind = "revoked"
 	ProblemNoKey       ProblemKind = "no_key" // no recovery key opens the encrypted OS

@@ -60,6 +60,10 @@ type BIOSRequest struct {
 	Old         map[string]string `json:"old,omitempty" doc:"The reviewed value of each setting that changes. Required unless dry_run is set. If one is outdated, nothing is sent"`
 	SkipMissing bool              `json:"skip_missing,omitempty" doc:"Skip the settings that this machine does not have, as long as it has one of them"`
 	DryRun      bool              `json:"dry_run,omitempty"`
+
+	Restart        bool `json:"restart,omitempty" doc:"Have the node reboot or power on the machine, as the review's power_action field says"`
+	TimeoutSeconds int  `json:"timeout_seconds,omitempty" minimum:"0" maximum:"86400" doc:"With restart, how long the settings may take from the reboot. Defaults to 30 minutes"`
+	ShownPower
 }
 
 // BIOSResult is the review or the result of a BIOSRequest.
@@ -71,6 +75,9 @@ type BIOSResult struct {
 	Job       string       `json:"job,omitempty" doc:"State of the BMC's BIOS job before the change: none, scheduled or running. Omitted if the BMC does not list its tasks"`
 	Changes   []BIOSChange `json:"changes"`
 	Warnings  []string     `json:"warnings,omitempty"`
+
+	PowerAction string  `json:"power_action,omitempty" enum:"on,cycle" doc:"With restart, what the node does to apply the settings. Confirm on with power set to power_on, and cycle with power set to restart and shutdowns set to 1"`
+	BMCJob      *BMCJob `json:"bmc_job,omitempty" doc:"The job that follows the settings. The machine's bmc_job field has its later states"`
 }
 
 // Request returns the request that carries out a review.

@@ -105,8 +105,10 @@ type Machine struct {
 	Rescue        *Login         `json:"rescue,omitempty" doc:"Rescue system login. Only returned for a single machine whose last network boot was into the rescue system"`
 	Login         *Login         `json:"login,omitempty" doc:"Login details. Only returned for a single installed machine"`
 
-	Pool         *PoolMember   `json:"pool,omitempty" doc:"Pool membership, if the machine is in a pool"`
-	History      []PartChange  `json:"history,omitempty" doc:"Hardware changes, oldest first. Only returned for a single machine"`
+	Pool    *PoolMember  `json:"pool,omitempty" doc:"Pool membership, if the machine is in a pool"`
+	History []PartChange `json:"history,omitempty" doc:"Hardware changes, oldest first. Only returned for a single machine"`
+	BMCJob  *BMCJob      `json:"bmc_job,omitempty" doc:"The open or last change of BIOS settings or RAID volumes"`
+
 	MissingDisks []wire.DiskID `json:"missing_disks,omitempty" doc:"Disks that were removed without being erased and are not yet acknowledged"`
 
 	Outdated

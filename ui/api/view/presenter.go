@@ -172,6 +172,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	}
 	v.Revocation = revocationOf(m)
 	v.AutoBootloader = autoBootloader(m)
+	v.BMCJob = BMCJob(m)
 	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)

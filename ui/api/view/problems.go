@@ -26,6 +26,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemUserData, Severity: types.SeverityWarning, Title: "Failed user data", Filter: "needs:attention"},
 	{Kind: types.ProblemUnreported, Severity: types.SeverityWarning, Title: "Overdue disk report", Filter: "needs:attention"},
 	{Kind: types.ProblemBMC, Severity: types.SeverityWarning, Title: "BMC problem", Filter: "needs:attention"},
+	{Kind: types.ProblemBMCJob, Severity: types.SeverityWarning, Title: "Failed BIOS or RAID change", Filter: "needs:attention"},
 	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
 	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
 	{Kind: types.ProblemNoKey, Severity: types.SeverityWarning, Title: "No recovery key", Filter: "is:encrypted needs:attention"},
@@ -82,6 +83,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.bmc != "" {
 		add(types.ProblemBMC, down.bmc)
+	}
+	if down.bmcJob != "" {
+		add(types.ProblemBMCJob, down.bmcJob)
 	}
 	if down.manualBoot != "" && v.Phase == types.PhaseQueued {
 		add(types.ProblemWaiting, down.manualBoot)
@@ -201,6 +205,9 @@ func machineExample(id, name string, p types.MachineProblem) types.ProblemExampl
 	machine := commandArgument(id, name)
 	if p.Kind == types.ProblemRevoked || p.Kind == types.ProblemBMC || p.Kind == types.ProblemNoKey || p.Kind == types.ProblemUnreported {
 		example.Fix = "see lpmos machine show " + machine
+	}
+	if p.Kind == types.ProblemBMCJob {
+		example.Fix = "repeat the change, or dismiss this with lpmos machine cancel-job " + machine
 	}
 	if p.Kind == types.ProblemUserData {
 		example.Fix = "reinstall it, or fix it and run lpmos machine resolve " + machine + " user-data"

@@ -24,6 +24,7 @@ type outage struct {
 	approval string // it is down until a plan is approved again
 	profile  string // that it boots every time
 	bmc      string
+	bmcJob   string
 	userData string // the failure of its first boot
 
 	manualBoot string // what a person has to do before its task or one-time boot can start
@@ -35,9 +36,9 @@ type outage struct {
 func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
 	bmc := cmp.Or(bmcProblem(m), missedPowerAction(m, t))
 	if m.OutOfService != "" {
-		return outage{bmc: bmc}
+		return outage{bmc: bmc, bmcJob: jobProblem(m)}
 	}
-	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmc,
+	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmc, bmcJob: jobProblem(m),
 		userData: userDataProblem(m), manualBoot: manualBootText(m, t), storageReports: l.storageIsSilent(m)}
 }
 
@@ -55,6 +56,8 @@ func isInUse(m *fleet.Machine) bool {
 func osProblem(m *fleet.Machine) string {
 	switch {
 	case m.Monitoring.Down != fleet.DownOutage || !isInUse(m):
+		return ""
+	case m.BMCJob.HoldsMachine():
 		return ""
 	case m.IsOff() && isBeingRebooted(m):
 		return unseenText + "; powered off for a reboot"

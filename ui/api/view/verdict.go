@@ -45,6 +45,8 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 		bar(types.ObstacleBusy, "a task is already open")
 	} else if m.NextBoot != nil && !m.NextBoot.Lapsed(l.Now) {
 		bar(types.ObstacleBusy, "scheduled to boot profile "+m.NextBoot.Profile)
+	} else if m.BMCJob.HoldsMachine() {
+		bar(types.ObstacleBusy, "RAID change: "+jobText(m))
 	}
 	if m.Inventory != nil && !slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return !d.ReadOnly }) {
 		bar(types.ObstacleNoDisk, "no writable disk to install on")

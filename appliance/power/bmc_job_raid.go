@@ -1,0 +1,137 @@
+package power
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/appliance/power/raid"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// sendTime bounds the commit and the request together, far below the time for which another leader would look for it.
+const sendTime = 3 * time.Minute
+
+func (j *job) followRAID(ctx context.Context, job *fleet.BMCJob) error {
+	isLate := job.IsLate(j.now())
+	switch {
+	case job.MayBeStaged():
+		err := j.followVolumeChange(ctx, job, isLate)
+		if err != nil && isLate && job.Interruption == "" { // the rule ends the approval, which raises a problem
+			return j.noteJob(ctx, fleet.NoteBMCJob{To: job.Stage})
+		}
+		return err
+	case job.RAID.Applied && j.m.BootID != job.RAID.BootID:
+		return j.endJob(ctx, fleet.JobDone, "")
+	case job.RAID.Applied && isLate:
+		return j.endJob(ctx, fleet.JobFailed, "the change was made, but the agent did not report afterward; "+
+			"run lpmos machine boot "+j.m.Name+" agent --restart")
+	case isLate: // the rule ends the approval
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: job.Stage})
+	case job.Stage == fleet.JobApproved && j.m.RunsAgent() && j.heardFromAgent():
+		return j.sendVolumeChange(ctx, job)
+	}
+	return nil
+}
+
+// sendVolumeChange checks everything again in the session that sends. Once the log says that the request is being sent,
+// no node sends it again.
+func (j *job) sendVolumeChange(ctx context.Context, job *fleet.BMCJob) error {
+	editor, request, err := j.prepareVolumeChange(ctx, job.RAID)
+	switch {
+	case bmc.MayPass(err) || ctx.Err() != nil:
+		return err
+	case bmc.KindOf(err) != "":
+		return j.endJob(ctx, fleet.JobFailed, "nothing was sent: "+j.problemOf(err).Text)
+	case err != nil:
+		return j.endJob(ctx, fleet.JobFailed, "nothing was sent: "+err.Error())
+	case !j.isOn() || !j.heardFromAgent():
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTime) // a lost answer costs ten minutes
+	defer cancel()
+	if err := j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobStaged, BootID: j.m.BootID}); err != nil {
+		return err
+	}
+	task, err := editor.SendVolumeChange(ctx, request)
+	switch {
+	case bmc.IsRejected(err):
+		return j.endJob(ctx, fleet.JobFailed, "nothing was changed: "+j.problemOf(err).Text)
+	case err != nil:
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobStaged, Problem: j.problemOf(err).Text})
+	case task != "":
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobStaged, BMCTask: task})
+	}
+	return nil
+}
+
+func (j *job) prepareVolumeChange(ctx context.Context, r *fleet.RAIDJob) (editor bmc.VolumeEditor, request bmc.VolumeRequest, err error) {
+	editor, err = openAs[bmc.VolumeEditor](ctx, j)
+	if err != nil {
+		return nil, request, err
+	}
+	storage, err := editor.Storage(ctx)
+	if err != nil {
+		return nil, request, err
+	}
+	if err := raid.VerifyJob(j.m, storage, r); err != nil {
+		return nil, request, err
+	}
+	request, err = editor.PrepareVolumeChange(ctx, r.Change)
+	return editor, request, err
+}
+
+// followVolumeChange finds out what has become of the request. It only reads, or deletes the BMC's job.
+func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate bool) error {
+	editor, err := openAs[bmc.VolumeEditor](ctx, j)
+	if err != nil {
+		return err
+	}
+	r, isWithdrawn := job.RAID, job.Interruption != ""
+	task, err := editor.VolumeJob(ctx, r.Change.Controller, r.BMCTask)
+	if err != nil {
+		return err
+	}
+	note := fleet.NoteBMCJob{To: job.Stage, BMCTask: task.URI}
+	isUnfinished := task.State == bmc.JobScheduled || task.State == bmc.JobRunning
+	switch {
+	case task.State == bmc.JobScheduled && isWithdrawn:
+		if r.BMCTask == "" { // without it, a deleted job would look like one that was never found
+			if err := j.noteJob(ctx, note); err != nil {
+				return err
+			}
+		}
+		return editor.DeleteVolumeJob(ctx, task.URI) // the next step confirms it
+	case task.State == bmc.JobScheduled && task.NeedsReboot && job.Stage == fleet.JobStaged:
+		note.To = fleet.JobBooting
+		return j.noteJob(ctx, note)
+	case isUnfinished && (r.BMCTask == "" || (isLate && !isWithdrawn)):
+		return j.noteJob(ctx, note)
+	case isUnfinished:
+		return nil
+	}
+	storage, err := editor.Storage(ctx)
+	if err != nil {
+		return err
+	}
+	_ = j.recordStorage(ctx, storage) // the next poll tries again
+	_, isDone := raid.IsDone(storage, r.Change)
+	isDeleted := isWithdrawn && r.BMCTask != "" && task.State == bmc.JobNone
+	const look = "; look at the controller with lpmos machine raid before you approve it again"
+	switch {
+	case task.State == bmc.JobFailed:
+		return j.endJob(ctx, fleet.JobFailed, "the BMC's job failed: "+cmp.Or(task.Message, "it gave no reason")+look)
+	case isDone && isWithdrawn:
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobDone, Applied: true})
+	case isDone:
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobBooting, Applied: true})
+	case isDeleted && job.WasCancelled():
+		return j.endJob(ctx, fleet.JobCancelled, "")
+	case isDeleted:
+		return j.endJob(ctx, fleet.JobFailed, "its approval ended before it ran, so the BMC's job was deleted")
+	case isLate:
+		return j.endJob(ctx, fleet.JobFailed, "outcome unknown: "+cmp.Or(job.Problem, "the BMC shows neither the change nor a job for it")+look)
+	}
+	return nil
+}

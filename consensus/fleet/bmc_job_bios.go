@@ -1,0 +1,139 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// NoteBIOSChange records that the actor is about to send BIOS settings to a machine's BMC.
+type NoteBIOSChange struct {
+	MachineID string
+	Changes   []BIOSChange
+	// With a JobID, the leader follows the Job. Power says what it may do to apply the settings.
+	JobID string      `json:",omitempty"`
+	Job   *BIOSJob    `json:",omitempty"`
+	Power PowerChange `json:",omitempty"`
+}
+
+// BIOSJob is the part of a BMCJob that changes BIOS settings.
+type BIOSJob struct {
+	Items []BIOSItem `json:"items"`
+	// Timeout is how long the settings may take from the reboot.
+	Timeout time.Duration `json:"timeout"`
+	// OutOfService says that the machine already was when the reboot was approved.
+	OutOfService bool `json:"out_of_service,omitempty"`
+}
+
+// BIOSItem is one setting of a BIOSJob. Its states are those of the API.
+type BIOSItem struct {
+	Name    string `json:"name"`
+	Old     string `json:"old"`
+	New     string `json:"new"`
+	State   string `json:"state"`
+	OneTime bool   `json:"one_time,omitempty"`
+}
+
+func (j *BIOSJob) subject() audit.Phrase {
+	var names []string
+	for _, item := range j.Items {
+		names = append(names, item.Name)
+	}
+	return audit.Phrase{Kind: "bios.job", Args: audit.Args{"names": names}}
+}
+
+// BIOSChange is one setting. Viewers can read it in the audit log, so secrets must be masked.
+type BIOSChange struct{ Name, Old, New string }
+
+func (b NoteBIOSChange) apply(s *State, c Command) (any, error) {
+	if err := s.CheckBIOSChange(b.MachineID, c.At); err != nil {
+		return nil, err
+	}
+	var changes []audit.Phrase
+	for _, change := range b.Changes {
+		setting := audit.Phrase{Kind: "bios.setting", Args: audit.Args{"name": change.Name, "old": change.Old, "new": change.New}}
+		changes = append(changes, setting)
+	}
+	hasJob := s.level >= LevelHistory && b.JobID != "" && b.Job != nil
+	if len(changes) > 0 || !hasJob {
+		s.recordMachine(c, s.machines[b.MachineID], audit.Fact{Kind: "bios.change_requested", Args: audit.Args{"changes": changes}})
+	}
+	if !hasJob {
+		return nil, nil
+	}
+	m := *s.machines[b.MachineID]
+	m.BMCJob = &BMCJob{ID: b.JobID, By: plain.Who(c.Actor), At: c.At, Stage: JobStaged, BIOS: new(*b.Job)}
+	m.BMCJob.BIOS.OutOfService = m.OutOfService != ""
+	if b.Power == ChangePowerOn || b.Power == ChangeRestart {
+		m.BMCJob.Power = &PowerConsent{Change: b.Power, At: c.At}
+		s.recordJob(c, &m, "bmc_job.reboot_allowed", audit.Args{"reboots": b.Power == ChangeRestart})
+	}
+	s.putMachine(&m, EventMachine)
+	return nil, nil
+}
+
+// stepBIOSJob changes the copies that editJob has made.
+func (s *State) stepBIOSJob(m *Machine, b NoteBMCJob, c Command) error {
+	j := m.BMCJob
+	if len(b.States) == len(j.BIOS.Items) {
+		j.BIOS.Items = slices.Clone(j.BIOS.Items)
+		for i, state := range b.States {
+			j.BIOS.Items[i].State = state
+		}
+	}
+	switch {
+	case b.To.isFinal():
+	case b.To == b.From && b.Problem != "": // its caller got an error, and expects no reboot
+		j.Power = nil
+	case b.To == b.From:
+	case b.To != JobBooting || j.Power == nil:
+		return errJobStage(m, b.To)
+	case s.interruptionOf(m, c) == "": // otherwise followBMCJob ends the permission
+		return s.rebootForBIOS(m, b.PowerAction, c)
+	}
+	return nil
+}
+
+// rebootForBIOS uses up the permission in the command that makes the request, so that no leader reboots again.
+func (s *State) rebootForBIOS(m *Machine, action string, c Command) error {
+	j := m.BMCJob
+	if action != "" {
+		r := &PowerRequest{Action: action, ForJob: true, Step: PowerCheck, Expires: c.At.Add(powerRequestLife)}
+		if !r.starts() || (r.cuts() && j.Power.Change != ChangeRestart) || m.Power.Request.isSwitching() {
+			return errJobStage(m, JobBooting)
+		}
+		if err := s.checkPowerRequest(m, r, c.At); err != nil {
+			return err
+		}
+		m.Power.handOver(r)
+		m.Power.setRequest(r)
+	}
+	j.Stage, j.Power, j.Deadline = JobBooting, nil, c.At.Add(j.BIOS.Timeout)
+	return nil
+}
+
+// CheckBIOSChange says why a machine's BIOS settings must not be changed now. A BIOS job adds a reboot, and can
+// use up the boot override of other work.
+func (s *State) CheckBIOSChange(machineID string, at time.Time) error {
+	m, err := s.machineForPower(machineID)
+	if err != nil {
+		return err
+	}
+	switch task := s.OpenTask(m); {
+	case m.Protected:
+		return refuse(Conflict, "machine %s is protected; to change its BIOS settings, first run lpmos machine unprotect %[1]s", m.Name)
+	case task != nil:
+		return refuse(Conflict, "machine %s has an open task; wait for it, or cancel it with lpmos task cancel %s", m.Name, task.ID)
+	case m.BMCJob.IsOpen() && m.BMCJob.RAID != nil:
+		return refuse(Conflict, "machine %s has an open RAID job; wait for it, or cancel it with lpmos machine cancel-job %[1]s", m.Name)
+	case m.installing(at):
+		return m.refuseInstalling()
+	case m.ApprovedErase(s.tasks[m.TaskID], at) != nil:
+		return refuse(Conflict, "machine %s will run an installer at its next boot; wait for that boot, or cancel it", m.Name)
+	case m.Power.Request.isSwitching():
+		return refuse(Conflict, "machine %s has a power action in progress; try again when it finishes", m.Name)
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package fleet
+
+import "time"
+
+// What a person approved for a BMC job ends as soon as anything else happens to the machine.
+
+// Why an approval ends. These are stored, and are kinds of audit phrases.
+const (
+	jobCancelled  = "job_cancelled"
+	jobOverridden = "job_overridden"
+	jobExpired    = "job_expired"
+	jobTimedOut   = "job_timed_out"
+	jobPutAside   = "job_put_aside"
+	jobOtherWork  = "job_other_work"
+	jobSwitched   = "job_switched"
+	jobRestored   = "job_restored"
+	jobLostBMC    = "job_lost_bmc"
+	jobInDoubt    = "ids_in_conflict"
+)
+
+// WasCancelled reports whether an admin has ended the job's approval.
+func (j *BMCJob) WasCancelled() bool { return j.Interruption == jobCancelled }
+
+// followBMCJobs updates the open jobs of the machines that a command has touched.
+func (s *State) followBMCJobs(c Command, events []Event) {
+	for _, e := range events {
+		if e.Machine == nil || !e.Machine.BMCJob.IsOpen() {
+			continue
+		}
+		if m := s.machines[e.MachineID]; m != nil && m.BMCJob.IsOpen() {
+			s.followBMCJob(m, c)
+		}
+	}
+}
+
+func (s *State) followBMCJob(old *Machine, c Command) {
+	why := s.interruptionOf(old, c)
+	m, j := editJob(old)
+	_, isPowerStep := c.Body.(NotePower)
+	switch {
+	case j.RAID != nil && why != "" && (j.Interruption == "" || !j.MayBeStaged()):
+		s.interruptRAIDJob(m, why, c)
+	case j.BIOS != nil && why == jobLostBMC:
+		j.Interruption = why
+		s.endJob(m, JobCancelled, c)
+	case j.BIOS != nil && why != "" && (j.Power != nil || m.awaitsJobReboot()):
+		j.Interruption, j.Power, j.Stage, j.Deadline = why, nil, JobStaged, time.Time{}
+		m.callOffJobReboot()
+	case j.BIOS != nil && isPowerStep && m.Power.Request.IsForJob(): // the wait for its turn does not count
+		j.Deadline = c.At.Add(j.BIOS.Timeout)
+	default:
+		return
+	}
+	s.putMachine(m, EventMachine)
+}
+
+// interruptionOf says why the approval of the machine's open job no longer holds, or "".
+func (s *State) interruptionOf(m *Machine, c Command) string {
+	j, r := m.BMCJob, m.Power.Request
+	_, isRestore := c.Body.(RaiseEpoch)
+	isOutOfService := m.OutOfService != "" && (j.BIOS == nil || !j.BIOS.OutOfService)
+	isApplied := j.RAID != nil && j.RAID.Applied // a person may boot the machine to get its inventory
+	switch {
+	case !m.HasBMC():
+		return jobLostBMC
+	case isRestore:
+		return jobRestored
+	case m.Protected || isOutOfService:
+		return jobPutAside
+	case m.IDConflict != "":
+		return jobInDoubt
+	case s.OpenTask(m) != nil || m.NextBoot != nil || (j.RAID != nil && m.Membership != nil):
+		return jobOtherWork
+	case r.isSwitching() && r.byPerson() && !isApplied:
+		return jobSwitched
+	case j.BIOS != nil && j.Power != nil && c.At.Sub(j.Power.At) >= powerRequestLife:
+		return jobExpired
+	case j.RAID != nil && j.IsLate(c.At) && !j.wasSent():
+		return jobExpired
+	}
+	return ""
+}
+
+// IsForJob reports whether there is a request, and a BIOS job has made it.
+func (r *PowerRequest) IsForJob() bool { return r != nil && r.ForJob }
+
+// awaitsJobReboot reports whether a BIOS job's reboot is requested, and the BMC has not been told.
+func (m *Machine) awaitsJobReboot() bool {
+	return m.Power.Request.IsForJob() && m.Power.Request.Step == PowerCheck
+}
+
+func (m *Machine) callOffJobReboot() {
+	if m.awaitsJobReboot() {
+		m.Power.setRequest(nil)
+	}
+}
