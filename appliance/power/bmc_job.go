@@ -20,6 +20,8 @@ type jobWatch struct {
 	bootedAt  time.Time // the last sign of a boot while the job was open
 	next      time.Time
 	bios      bios.Follower
+	// hasDeleted says that the BMC has accepted the deletion of its RAID job.
+	hasDeleted bool
 }
 
 // jobFacts are what makes a job worth another look at once.

@@ -102,7 +102,9 @@ func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate 
 				return err
 			}
 		}
-		return editor.DeleteVolumeJob(ctx, task.URI) // the next step confirms it
+		err := editor.DeleteVolumeJob(ctx, task.URI) // the next step confirms it
+		j.watch.hasDeleted = err == nil
+		return err
 	case task.State == bmc.JobScheduled && task.NeedsReboot && job.Stage == fleet.JobStaged:
 		note.To = fleet.JobBooting
 		return j.noteJob(ctx, note)
@@ -117,7 +119,9 @@ func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate 
 	}
 	_ = j.recordStorage(ctx, storage) // the next poll tries again
 	_, isDone := raid.IsDone(storage, r.Change)
-	isDeleted := isWithdrawn && r.BMCTask != "" && task.State == bmc.JobNone
+	// An iDRAC lists a new job late, so a missing one counts as deleted only if this leader has deleted it.
+	isDeleted := isWithdrawn && r.BMCTask != "" && task.State == bmc.JobNone &&
+		(j.watch.hasDeleted || time.Since(j.watch.changedAt) > j.waits.persist)
 	const look = "; look at the controller with lpmos machine raid before you approve it again"
 	switch {
 	case task.State == bmc.JobFailed:
