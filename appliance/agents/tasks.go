@@ -131,7 +131,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 		t = &newest
 	}
 	req.Disks = t.WithReported(cleanDisks(req.Disks))
-	if len(req.Disks) > 0 && req.Stage == t.Progress.Stage {
+	if len(req.Disks) > 0 && t.Progress != nil && req.Stage == t.Progress.Stage {
 		// After a power cut the sum may be lower than it was, and what the disks say still counts.
 		req.Percentage = max(req.Percentage, t.Progress.Percentage)
 	}

@@ -18,6 +18,7 @@ type candidate struct {
 	decision Decision
 	row      *BatchPlan   // if it is one of a batch
 	network  *NetworkForm // of the OS that it installs; may be nil
+	profile  string       // of a task, if its installer writes the OS
 
 	problem    string     // why there is no plan
 	formerPlan *wire.Plan // to say what has changed

@@ -95,9 +95,10 @@ func lossIsConfirmed(_ *State, a *candidate) error {
 }
 
 // identityIsCertain refuses a machine with an ID conflict, whose agent may be on the wrong hardware. A user who reviews
-// only this machine and its fresh report sees the conflict, and so is allowed to decide.
+// only this machine and its fresh report sees the conflict, and so is allowed to decide. That does not hold for an
+// installer, which starts on whichever machine netboots next.
 func identityIsCertain(_ *State, a *candidate) error {
-	if a.row == nil && !a.consent.InAdvance {
+	if a.row == nil && !a.consent.InAdvance && a.profile == "" {
 		return nil
 	}
 	return a.machine.CheckIdentity()

@@ -94,6 +94,7 @@ func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c
 	why := audit.Phrase{Kind: "conflicting_report", Args: audit.Args{"question": audit.Prose(question), "macs": ids.MACs, "serial": ids.Serial, "uuid": ids.UUID}}
 	for _, m := range s.machinesWith(ids) { // either of them may netboot next
 		s.dropErasing(m, c, why)
+		s.doubtInstaller(m, why, c)
 	}
 	m := *s.machines[id]
 	if s.level < LevelRacks {

@@ -68,6 +68,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	}
 	if t.InstallerRuns() {
 		t = s.failInstaller(t, "the machine booted the agent before the installed OS reported", c)
+		m = s.machines[m.ID]
 	}
 	if m.NextBoot != nil && t != nil && t.Open() {
 		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.replaced", Args: audit.Args{"new_task": t.ID, "profile": m.NextBoot.Profile}})

@@ -138,7 +138,8 @@ func (s *State) completeInstaller(old *Task, b ReportUp, c Command) (*Task, erro
 // for it, or the OS has only left out the domain.
 func (s *State) hasOwnHostname(m *Machine, b ReportUp) bool {
 	host, _, _ := strings.Cut(m.Name, ".")
-	return s.TaskByPhoneToken(b.PhoneToken).Spec.Hostname != "" || plain.EqualFold(host, b.Hostname)
+	t := s.TaskByPhoneToken(b.PhoneToken) // one that ended at the handover may have been deleted
+	return (t != nil && t.Spec.Hostname != "") || plain.EqualFold(host, b.Hostname)
 }
 
 // failInstaller ends a task whose installer has started, and returns the stored task.
@@ -147,12 +148,23 @@ func (s *State) failInstaller(old *Task, why string, c Command) *Task {
 	t.Status, t.FinishedAt = wire.StatusFailed, c.At
 	t.Error = &wire.TaskError{Code: codeInstallerFailed, Message: why}
 	t.log(c.At, "failed: "+why)
+	s.forgetInstaller(t)
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, "", audit.Fact{Kind: "task.failed", Args: audit.Args{"error": why, "erase": false}})
 	return t
 }
 
-// forgetInstaller revokes the URLs of a cancelled task's answer files and report, and lets its machine be rebooted.
+// doubtInstaller withdraws the approval of a machine's installer when its identity is in doubt. Unlike the agent, an
+// installer does not verify the hardware that it starts on. An approval in advance still has that check ahead.
+func (s *State) doubtInstaller(m *Machine, why audit.Phrase, c Command) {
+	t := s.tasks[m.TaskID]
+	if t.hasOpenInstaller() && t.Status == wire.StatusApproved && !t.InAdvance {
+		s.review(t, why, c)
+	}
+}
+
+// forgetInstaller revokes the URLs of the answer files and report of a task that has failed or was cancelled, and lets
+// its machine be rebooted.
 func (s *State) forgetInstaller(t *Task) {
 	m := *s.machines[t.MachineID]
 	m.LastBoot = nil

@@ -178,6 +178,50 @@ func TestAnInstallerThatDoesNotReportFailsAndCanBeRepeated(t *testing.T) {
 	}
 }
 
+func TestALateReportOfAFailedInstallerChangesNothing(t *testing.T) {
+	t.Parallel()
+	for name, next := range map[string][]Body{
+		"deleted": {DeleteTask{TaskID: "t1"}},
+		"retried": {RetryTask{TaskID: "t1", PhoneToken: "again"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newInstallerRig(t, boundKickstart)
+			r.handOver(installerTask("t1"))
+			r.must(ask("agent"), report("boot-2", withDebian(sda()), dataDisk()))
+			r.must(next...)
+			r.refused(NotFound, ReportUp{PhoneToken: "token-t1", Hostname: "late"})
+			if m := r.machine("m1"); m.LastBoot != nil || m.NextBoot != nil || m.Name == "late" {
+				t.Errorf("got machine %s with boots %v and %v, want no trace of the installer", m.Name, m.LastBoot, m.NextBoot)
+			}
+		})
+	}
+}
+
+func TestAnOSMayReportAfterItsSilentTaskWasDeleted(t *testing.T) {
+	t.Parallel()
+	r := newInstallerRig(t, strings.ReplaceAll(boundKickstart, "{{up}}", ""))
+	r.handOver(installerTask("t1"))
+	r.must(DeleteTask{TaskID: "t1"}, ReportUp{PhoneToken: "token-t1", Hostname: "web1"})
+}
+
+func TestAnIDConflictWithdrawsTheApprovalOfAnInstaller(t *testing.T) {
+	t.Parallel()
+	for _, isSameMachine := range []bool{true, false} {
+		r := newInstallerRig(t, boundKickstart)
+		r.must(installerTask("t1"))
+		r.must(r.approve("t1"), report("boot-1", sda(), dataDisk()))
+		r.bootsAt(BootOnce)
+		if _, err := r.do(seen("m2", uuid2, "SER2", mac1)); ErrorCode(err) != Conflict {
+			t.Fatalf("got %v, want an ID conflict", err)
+		}
+		r.wantStatus("t1", wire.StatusNeedsReview)
+		r.refused(Conflict, r.approve("t1"))
+		r.must(ResolveIDConflict{MachineID: "m1", Accept: isSameMachine})
+		r.bootsAt(BootAgent)
+		r.refused(Conflict, r.takeInstaller("t1"))
+	}
+}
+
 func TestAProfileWithoutAReportEndsAtTheHandover(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRig(t, strings.ReplaceAll(boundKickstart, "{{up}}", ""))
@@ -248,6 +292,8 @@ func TestASettingThatCannotReachAnInstallerIsRefused(t *testing.T) {
 		{boundKickstart + "rootpw --iscrypted $6$salt$" + strings.Repeat("a", 86), Settings{}, "", ""},
 		{boundKickstart, Settings{SSHKeys: keys, UserData: "#cloud-config"}, "", "--without user-data"},
 		{boundKickstart + "{{user_data}}", Settings{SSHKeys: keys, UserData: "#cloud-config"}, "", ""},
+		{boundKickstart + "{{user_data}}", Settings{UserData: "## template: jinja\n#cloud-config\nfqdn: {{ lpmos.name }}"}, "", "machine variables"},
+		{boundKickstart + "{{user_data}}", Settings{UserData: `{"ignition":{"version":"3.3.0"},"passwd":{"users":[{"name":"{{name}}"}]}}`}, "", "machine variables"},
 		{boundKickstart, Settings{SSHKeys: keys, Mirror: true}, "", "--without mirror"},
 		{boundKickstart, Settings{SSHKeys: keys, FastBoot: true}, "", "--without fast-boot"},
 		{boundKickstart, Settings{SSHKeys: keys, KeepRoot: true}, "", "--without keep-root-size"},

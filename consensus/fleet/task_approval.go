@@ -39,7 +39,7 @@ func (s *State) approve(t *Task, d Decision, c Command) error {
 
 func (s *State) candidateOf(t *Task, d Decision) *candidate {
 	return &candidate{subject: "task " + t.ID, machine: s.machines[t.MachineID], consent: &t.Consent, decision: d,
-		network: t.Spec.Network,
+		network: t.Spec.Network, profile: t.Spec.Profile,
 		problem: t.Problem, formerPlan: t.FormerPlan}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // One-time boots. A profile that erases is an install without a preset, so these routes only translate for it.
@@ -89,7 +89,8 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 func (s *Server) previewInstaller(ctx context.Context, m *fleet.Machine, d bootDraft) (p types.Preview, err error) {
 	t := d.waiting
 	if t != nil {
-		p = types.Preview{Plan: view.DisplayPlan(m, t.Plan), PlanHash: t.PlanHash, Confirm: fleet.Confirm(t.Plan), Problem: t.Problem}
+		shown := s.PresenterFor(auth.CallerOf(ctx)).Task(t, m) // another user may have given it user data
+		p = types.Preview{Plan: shown.Plan, PlanHash: t.PlanHash, Confirm: shown.Confirm, Problem: t.Problem}
 	} else {
 		p, err = s.planFor(d.create, m)
 		t = taskOfPreview(p, d.create.Spec)

@@ -73,3 +73,15 @@ func TestAPoolInstallsNoProfile(t *testing.T) {
 	r.ask("PUT /pools/lab", `{"machines":["m0"]}`, 200)
 	r.ask("POST /pools/lab/allocate", `{"purpose":"test","count":1,"install":{"settings":{"profile":"ks"}}}`, 400, "cannot install with profile ks")
 }
+
+func TestTheBootPreviewWithholdsTheUserDataOfAWaitingTask(t *testing.T) {
+	r := newReviewRack(t)
+	kernel := fleet.ProfileFile{Name: "linux", Digest: strings.Repeat("c", 64), SizeBytes: 1}
+	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Kernel: &kernel, Erases: true, Args: "{{disk}} {{user_data}}"}})
+	spec := fleet.SpecOf(fleet.Settings{Profile: "ks", UserData: "#cloud-config\npassword: hunter2"})
+	r.propose(fleet.CreateTask{ID: "t1", TargetMAC: reviewReport(0, "").MAC, PhoneToken: "token", Spec: spec})
+	preview, refusal := getReview[types.BootPreview](r, "GET /machines/m0/boot?profile=ks", "")
+	if preview.Plan == nil || strings.Contains(preview.Plan.FirstBoot.UserData, "hunter2") {
+		t.Errorf("got plan %+v and refusal %q, want a plan without the user data", preview.Plan, refusal)
+	}
+}

@@ -62,6 +62,8 @@ func checkInstaller(in planning.Input) error {
 		return p.cannotCarry("network_config", "a network configuration file", "", "--without network-config")
 	case set.UserData != "" && !p.uses("user_data"):
 		return p.cannotCarry("user_data", "user data", "user_data", "--without user-data")
+	case usesMachineValues(set.UserData): // only the agent fills them in
+		return p.cannotCarry("user_data", "user data with machine variables", "", "--without user-data")
 	case hasNewName && !p.uses("name", "network:kickstart", "network:proxmox-fqdn"):
 		return p.cannotCarry("hostname", "hostname "+in.Hostname, "name", "--without names")
 	case slices.ContainsFunc(set.SSHKeys, isMissing) && !p.uses("keys"):
@@ -74,6 +76,17 @@ func checkInstaller(in planning.Input) error {
 	}
 	_, err := p.linkFor(set.Network, in.Machine)
 	return err
+}
+
+// usesMachineValues reports whether user data in any format refers to a variable of the machine.
+func usesMachineValues(userData string) bool {
+	use := findValueUse(userData)
+	uses := len(use.references) > 0 || use.all || use.allLabels
+	wire.FillValues(userData, func(v wire.Variable) string {
+		uses = uses || !v.Foreign
+		return ""
+	})
+	return uses
 }
 
 // planInstaller chooses the disks, and for a task also fixes the values of the templates.
