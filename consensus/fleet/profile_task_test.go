@@ -91,7 +91,7 @@ func TestAnInstallerStartsOnceAfterAFreshReportAndEndsWithTheOSReport(t *testing
 
 	r.edit(MachineEdit{MachineID: "m1", Address: new("10.0.0.99/24"), Labels: map[string]string{"rack": "r8"}})
 	text, err := r.kickstartOf("token-t1")
-	for _, want := range []string{"--ip=10.0.0.50", "--gateway=10.0.0.254", "host web1 r7", installerKey + `"`, "wwn-0x5000000000000001"} {
+	for _, want := range []string{"--ip=10.0.0.50", "--gateway=10.0.0.254", "host web1 r7", installerKey + "\n", "wwn-0x5000000000000001"} {
 		if err != nil || !strings.Contains(text, want) {
 			t.Errorf("got error %v and answers without %q:\n%s", err, want, text)
 		}
