@@ -31,7 +31,7 @@ func (b *bench) debianInstaller() (from, to reading) {
 	cache := debian.Cache{Dir: filepath.Join(repository(b.t), "build/cache"), Log: b.t.Logf}
 	installer, err := cache.Installer(b.ctx, "12")
 	b.do(err)
-	preseed, err := debian.Preseed(b.serve(b.mirror())+"/debian", "", nil)
+	preseed, err := debian.Preseed(b.serve(b.mirror())+"/debian", "$6$never$logs.in", nil)
 	b.do(err)
 	from, to = b.timeProfile(map[string]any{
 		"kernel":  b.keepFile("linux", open(b.t, installer.Kernel)),
