@@ -56,7 +56,7 @@ func (d *batchDraft) anyContentsOffer(row *draftRow) *types.AnyContents {
 	if d.census == nil {
 		d.census = countDisks(d.state)
 	}
-	offer := &types.AnyContents{}
+	offer := &types.AnyContents{Required: len(row.machine.UnreadInstallerDisks(row.task.Plan)) > 0}
 	var excluded []string
 	for _, disk := range row.task.Plan.Disks() {
 		if fleet.IsFixedLocalDisk(row.machine, disk.DiskID) && d.census.isUnique(disk.DiskID) {

@@ -69,6 +69,8 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 		return m.Problem + "; " + alsoEraseData
 	case m.Problem != "":
 		return m.Problem
+	case m.AnyContents != nil && m.AnyContents.Required && !r.anyContents:
+		return "no agent has read its disks since an installer wrote them; use --any-contents to include this machine"
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
 	case m.OnlyOldOS && !r.anyContents:

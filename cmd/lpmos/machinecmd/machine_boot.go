@@ -26,7 +26,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 		Long: "Boots a machine into a boot profile once, on its next network boot. The request expires after an hour.\n\n" +
 			"If the profile can erase a disk, the command shows the plan and prompts for the disk serial number. The request " +
 			"then expires with the approval. In scripts, use --yes with --expect-serial or --plan-hash. With " +
-			"several machines or --select, only boot profiles that do not erase disks are allowed.\n\n" +
+			"several machines or --select, only boot profiles that do not erase disks are allowed; use lpmos install --profile for the others.\n\n" +
 			"With --every-time, the machine boots the profile instead of its local disk on every network boot, until you use " +
 			"--every-time --cancel or install the machine. The profile must not erase disks.",
 		Example: `  # Reboot a machine into a rescue shell
@@ -155,16 +155,12 @@ func bootChange(s *types.Start, restart bool) fleet.PowerChange {
 	return s.Change()
 }
 
-// showBootStart is showStart for a preview, which assumes a restart.
+// showBootStart is ShowStart for a preview, which assumes a restart.
 func showBootStart(w io.Writer, machine string, s *types.Start, restart bool) {
-	switch {
-	case s == nil:
-	case restart || s.How == types.StartPowerOn:
-		installcmd.ShowStart(w, machine, s)
-	case s.How == types.StartRestart:
-		cli.Row(w, "START", machine+" will be powered on if it is off; to reboot it if it is running, use --restart")
+	if s != nil && s.How == types.StartRestart && !restart {
+		shown := *s
+		shown.Text = "will be powered on if it is off; to reboot it if it is running, use --restart"
+		s = &shown
 	}
-	if s != nil && s.InAdvance && !restart {
-		cli.Row(w, "NOTE", "this boot is cancelled if a disk differs from the last inventory; if LPMOS has installed "+machine+" since then, use --restart")
-	}
+	installcmd.ShowStart(w, machine, s)
 }

@@ -25,6 +25,8 @@ type DiskContents struct {
 type AnyContents struct {
 	Disks []wire.DiskID `json:"disks,omitempty" doc:"Disks that would be erased whatever they now hold"`
 	Limit string        `json:"limit,omitempty" doc:"Why changed contents could still have to be approved again"`
+
+	Required bool `json:"required,omitempty" doc:"Whether the approval is refused without any_contents, because no agent has read a disk since an installer wrote it"`
 }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.
