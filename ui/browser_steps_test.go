@@ -75,6 +75,13 @@ func (r *rack) step(key string, a rackArgs) {
 	case strings.HasPrefix(a.Step, "erase-"):
 		r.erase(m, t, a.Step)
 		return
+	case a.Step == "installer-starts": // the agent checks the disks, and the machine boots the profile
+		r.netboot(m, m.Inventory.Disks[0].Contents)
+		r.do(fleet.TakeBoot{MAC: m.AgentMAC, ID: fleet.BootOfTask(t).ID})
+		return
+	case a.Step == "installer-reports":
+		r.do(fleet.ReportUp{PhoneToken: t.PhoneToken, IP: m.AgentIP})
+		return
 	case t.Status == wire.StatusApproved:
 		r.do(fleet.StartInstall{TaskID: t.ID, Generation: t.Generation, PlanHash: t.PlanHash, SessionHash: m.SessionHash})
 		r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: t.ID, Generation: t.Generation, Progress: downloaded(20)}}})

@@ -244,6 +244,8 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		return s
 	case "disk-loop":
 		r.Sightings.Stalls(rackMAC(i), &types.Stall{ID: "disk-loop", Text: "boot loop: the local disk failed to boot 3 times", At: r.Clock.Now()})
+	case "installer-silent":
+		r.Sightings.Stalls(rackMAC(i), &types.Stall{ID: name, Text: "the OS has not reported its first boot", Hint: "check the console", At: r.Clock.Now()})
 	case "reboot":
 		r.Sightings.Stalls(rackMAC(i), nil)
 		r.firmware(i)

@@ -77,6 +77,9 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 			v.Hostname = item.Name
 		}
 	}
+	if t := st.Task(item.TaskID); t != nil {
+		v.Profile = t.Spec.Profile
+	}
 	switch b.Steps[i] {
 	case fleet.StepNetboot, fleet.StepSecond:
 		v.State, v.Reason = "waiting", taskText(st.Task(item.TaskID))
@@ -121,8 +124,8 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		v.Reason = view.WithApproval(v.Reason, nil, st.Task(item.TaskID))
 	}
 	v.DisplayState = view.BatchItemState(&v, st)
-	if t := st.Task(item.TaskID); v.NoReport && t.Spec.Profile != "" {
-		v.DisplayState, v.Reason = "handed over", "profile "+t.Spec.Profile+" does not report; check the console"
+	if v.NoReport && v.Profile != "" {
+		v.DisplayState, v.Reason = "handed over", "profile "+v.Profile+" does not report; check the console"
 	}
 	if isCancelledUntouched(st, b, i) {
 		v.Cancelled, v.DisplayState = true, "cancelled"

@@ -142,10 +142,9 @@ test('approving names every disk and wants the serial where something would be l
   await page.waitForSelector('.batch-rows [data-phase=queued]');
 });
 
-test('a machine is booted once into what is chosen, and what erases wants the serial', async (t) => {
+test('a machine is booted once into what is chosen, unless that erases', async (t) => {
   const { node, page } = await visit(t, { machines: 12 });
   const id = machineIn.discovered;
-  await node.run('report', { machine: 7, contents: disk('Debian 12', 'ext4', 'root') });
   await node.api('profiles', { name: 'd-i', kind: 'script', script: '#!ipxe\necho {{disk}}\n' });
   const nextBoot = async () => (await node.api(`machines/${id}`)).next_boot;
   await page.goto(`${page.url().split('#')[0]}#/m/${id}`);
@@ -155,26 +154,14 @@ test('a machine is booted once into what is chosen, and what erases wants the se
   await page.waitForSelector('text=This profile does not erase disks');
   assert.equal(await go.textContent(), 'Boot once');
   await page.selectOption('#f-profile', 'd-i');
-  await page.waitForSelector('dialog .plan-disk.dies');
-  assert.equal(await go.textContent(), 'Allow d-i to erase 480 GB MZ7LH480HAHQ0D3 LAB-7-D1');
-  const warning = (await node.api(`machines/${id}/boot?profile=d-i`)).plan.warnings.find((w) => w.includes('LPMOS'));
-  assert.ok((await page.textContent('dialog')).includes(warning), 'the warning that a profile is not supervised');
-  assert.ok(await go.isDisabled());
-  await page.fill('#proof', '7-D2');
-  assert.ok(await go.isDisabled(), 'another disk\'s serial opens nothing');
-  await node.run('report', { machine: 7, contents: disk('Ubuntu 24.04', 'ext4', 'OS') }); // the dialog still shows the old plan
-  await page.fill('#proof', '7-D1');
+  assert.equal(await go.textContent(), 'Review install…');
+  await page.selectOption('#f-profile', 'rescue');
   await go.click();
-  await page.waitForSelector('dialog [role=alert] li:has-text("LAB-7-D1"):has-text("changed")');
-  assert.equal(await nextBoot(), undefined);
-  await page.fill('#proof', '7-D1');
-  await go.click();
-  await page.waitForSelector('dialog', { state: 'detached' });
-  assert.equal((await nextBoot()).profile, 'd-i');
-  await page.waitForSelector('text=The profile may erase disk LAB-7-D1');
+  await page.waitForSelector('text=Boots rescue once');
+  assert.equal((await nextBoot()).profile, 'rescue');
   await act(page, 'cancel_boot');
   await page.click('dialog [data-confirm=cancel_boot]');
-  await page.waitForSelector('text=The profile may erase disk LAB-7-D1', { state: 'detached' });
+  await page.waitForSelector('text=Boots rescue once', { state: 'detached' });
   assert.equal(await nextBoot(), undefined);
 });
 
@@ -187,7 +174,7 @@ test('a profile that erases nothing is booted every time, until that is stopped'
   await page.selectOption('#f-profile', 'rescue');
   await page.check('#f-every-time');
   await page.selectOption('#f-profile', 'd-i');
-  await page.waitForSelector('#f-disk');
+  await page.waitForSelector('text=This profile erases disks');
   assert.equal(await page.isVisible('#f-every-time'), false);
   await page.selectOption('#f-profile', 'rescue');
   await page.click('button[data-confirm=boot]:has-text("Boot every time")');

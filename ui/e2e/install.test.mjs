@@ -131,14 +131,13 @@ test('a machine that is out of service says why it cannot be erased', async (t) 
 test('an installer that is not bound to a disk keeps none', async (t) => {
   const { node, page } = await visit(t, '#/m/m-4');
   await node.api('profiles', { name: 'wipe', kind: 'script', script: '#!ipxe\nexit\n' });
-  await act(page, 'boot');
-  await page.selectOption('#f-profile', 'wipe');
-  await page.waitForSelector('dialog .note:has-text("may erase every disk")');
+  await act(page, 'install');
+  await page.selectOption('#f-image', 'profile wipe');
+  await page.click('dialog [data-leave-out=ssh_keys]');
+  await page.waitForSelector('dialog .notice:has-text("may erase every disk")');
   assert.equal(await page.locator('dialog .plan-disk.dies').count(), 3);
-  assert.equal(await page.locator('dialog .plan-disk.stays, #f-disk2').count(), 0);
-  await page.fill('#proof', 'TA-4');
-  await page.click('dialog [data-confirm=boot]');
-  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.equal(await page.locator('dialog .plan-disk.stays').count(), 0);
+  await approveReview(page);
   assert.deepEqual((await node.api('machines/m-4')).next_boot.disks.sort(), ['DATA-4', 'OS-4', 'SPARE-4']);
 });
 

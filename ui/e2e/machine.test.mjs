@@ -198,16 +198,15 @@ test('a profile that takes two disks shows both as erased, and asks for both ser
   await node.api('profiles', { name: 'mirror', kind: 'script', script: '#!ipxe\necho {{disk}} {{disk2}}\n' });
   await openMachine(35, 'discovered');
   await node.run('report', { machine: 35, contents: { signatures: ['ext4'], os: 'Debian 11' } });
-  await act('boot');
-  await page.selectOption('#f-profile', 'mirror');
-  await sees('dialog [data-confirm=boot]', /LAB-35-D1 and .*LAB-35-D2/);
+  await act('install');
+  await page.selectOption('#f-image', 'profile mirror');
+  await sees(erase, 'profile mirror');
   assert.equal(await page.locator('dialog .plan-disk.dies').count(), 2);
-  assert.equal(await page.inputValue('#f-disk2'), 'LAB-35-D2');
   await page.fill('#proof', '5-D1');
-  assert.ok(await page.isDisabled('dialog [data-confirm=boot]'));
+  assert.ok(await page.isDisabled(erase));
   await page.fill('#proof', '5-D1, 5-D2');
-  await page.click('dialog [data-confirm=boot]');
-  await sees('#page .note', 'The profile may erase disks LAB-35-D1, LAB-35-D2');
+  await page.click(erase);
+  await sees('#page .note', 'will erase LAB-35-D1, LAB-35-D2');
 });
 
 test('an open install dialog notices a colleague’s install', async () => {

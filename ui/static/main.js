@@ -195,7 +195,7 @@ function welcome() {
   if (!location.hash && app.socket.who?.role === 'holder') location.replace('#/pools');
   if (!store.known) return;
   store.removeEventListener('frame', welcome);
-  const ready = store.rows.size > 0 && store.images.size > 0;
+  const ready = store.rows.size > 0 && (store.images.size > 0 || store.tasks.size > 0); // an installer needs no image
   if (!location.hash && !ready) location.replace('#/overview');
   (window.requestIdleCallback ?? setTimeout)(preload); // Safari has no idle callback
 }

@@ -251,6 +251,8 @@ type BatchItem struct {
 
 	Cancelled bool `json:"cancelled,omitempty" doc:"Whether the task was cancelled or rejected before any disk was written, and has not left the machine shut down. The state field is then failed"`
 
+	Profile string `json:"profile,omitempty" doc:"Boot profile whose installer writes the OS"`
+
 	Cause string `json:"cause,omitempty" doc:"Why the machine failed: the reason without warnings or commands"`
 
 	DisplayState string `json:"display_state,omitempty" doc:"State for display. While the task is open, this is the machine's phase"`

@@ -68,7 +68,7 @@ type Machine struct {
 
 	CurrentAddress string `json:"current_address,omitempty" doc:"Current IP address, as used in the SSH command and exported inventories"`
 
-	State    string           `json:"state,omitempty" doc:"State for display: the value of the phase field, or declared, written, degraded, not seen or question (an ID conflict). Scripts should use the phase field"`
+	State    string           `json:"state,omitempty" doc:"State for display: the value of the phase field, or declared, written, handed over (to an installer that does not report), degraded, not seen or question (an ID conflict). Scripts should use the phase field"`
 	Detail   string           `json:"detail,omitempty" doc:"Status text for display: the current phase and a description of each problem"`
 	Problems []MachineProblem `json:"problems,omitempty" doc:"Problems that need attention, most severe first"`
 	BootMAC  string           `json:"boot_mac,omitempty" doc:"MAC address of the NIC that has the machine's current IP address, or else of the boot NIC"`

@@ -19,6 +19,9 @@ func Cancellation(t *fleet.Task, m *fleet.Machine) *types.Cancellation {
 	case c.Writing && c.Erase:
 		c.Leaves = "the disks are being erased; a partially erased disk will not boot, may still contain data and gets no " +
 			"erase certificate, and a sanitize command that has started cannot be stopped"
+	case t.InstallerRuns():
+		c.Leaves = "the installer is running, and cancelling does not stop it; it loses access to its answer files, " +
+			"so it may leave the disk incomplete, and its result is not recorded"
 	case c.Writing:
 		c.Leaves = "the disk is being written; if you cancel, the machine will not boot until it is installed again"
 	case m != nil && m.Unfinished:

@@ -17,6 +17,9 @@ import (
 func (l Presenter) addFacts(v *types.Machine, m *fleet.Machine, t *fleet.Task) {
 	isInstalled := t != nil && t.Status == wire.StatusCompleted && !t.Spec.OnlyErases()
 	v.State = stateOf(v, isInstalled && t.CameUp == nil && m.EveryBoot == nil)
+	if v.State == "written" && t.Spec.Profile != "" {
+		v.State = "handed over" // its installer does not report, so the result is unknown
+	}
 	v.Problems = problemsOf(v, l.outageOf(m, t))
 	v.Detail = detailOf(v)
 	v.BootMAC = bootMAC(m, v)

@@ -92,7 +92,7 @@ const questions = {
     return {
       title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value, restart: restart.chosen() }),
       says: 'Applies to each machine’s next network boot within one hour. Machines with a BMC are powered on if needed.',
-      body: [field('profile', 'Boot profile', choice, 'Boot profiles that can erase disks must be approved on each machine’s page.'), restart.el],
+      body: [field('profile', 'Boot profile', choice, 'To run a boot profile that erases disks, choose Install.'), restart.el],
     };
   },
 };

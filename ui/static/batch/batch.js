@@ -116,14 +116,14 @@ export class Page {
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);
     this.downloads.hidden = !line;
-    const phases = phasesOf(Boolean(b.erase));
+    const phases = phasesOf(b);
     keep(this.list, items.map((item) => [item.machine_id, item.name, item.hostname]), () => {
       this.cells = items.map(() => [h('span'), h('div.phases'), h('div.batch-doing')]);
       return table(['Machine', 'State', phaseHeads(phases), 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
     });
     lines.forEach(({ item, sign, word }, i) => {
       const row = this.row(item), [status, bar, doing] = this.cells[i];
-      const percent = row?.working ? Math.round(row.percent) : null;
+      const percent = row?.working && row.bar !== null ? Math.round(row.percent) : null;
       const cause = item.cause || item.reason, isInNote = item.machine_id === b.roll?.machine_id && cause && b.roll.failure?.endsWith(cause);
       const outcome = isInNote ? 'stopped the rollout' : cause || (row?.problems.length && !row.working ? item.fast_boot_text : withFastBoot(row?.says, item));
       const says = store.find(item.machine_id)?.withWorstProblem(outcome ?? '', isInNote ? cause : '') ?? outcome;

@@ -13,9 +13,12 @@ const boot = { id: 'boot', label: 'Network boot', parts: ['power', 'firmware', '
 /** @param {number} ms */
 const took = (ms) => (ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms));
 
-/** @param {boolean} onlyErases @returns {Phase[]} */
-export function phasesOf(onlyErases) {
-  if (onlyErases) return [boot, { id: 'write', label: 'Erase', parts: ['erase'] }];
+/** @param {API.Batch} batch @returns {Phase[]} */
+export function phasesOf({ erase, machines = [] }) {
+  if (erase) return [boot, { id: 'write', label: 'Erase', parts: ['erase'] }];
+  // An installer reports only once, at its end.
+  const onlyInstallers = machines.some((item) => item.profile) && machines.every((item) => item.profile || !item.task_id);
+  if (onlyInstallers) return [boot, { id: 'write', label: 'Installer', parts: ['write', 'first_boot'] }];
   return [boot, { id: 'write', label: 'Write and verify', parts: ['write'] }, { id: 'first_boot', label: 'First boot', parts: ['first_boot'] }];
 }
 
@@ -37,7 +40,8 @@ export function phaseBar(phases, item, percent) {
       el.style.setProperty('--done', `${percent}%`);
       return el;
     }
-    const times = parts.flatMap((part) => item.took_ms?.[part] ?? []);
+    const isUntimed = item.profile && status === 'pending'; // the end of an installer that does not report is unknown
+    const times = isUntimed ? [] : parts.flatMap((part) => item.took_ms?.[part] ?? []);
     const time = times.length ? took(times.reduce((sum, ms) => sum + ms)) : '';
     const says = `${label}: ${status} ${time}`.trim();
     return h('span', { data, role: 'img', title: says, aria: { label: says } }, status === 'failed' ? 'failed' : time);
@@ -48,6 +52,7 @@ export function phaseBar(phases, item, percent) {
 function currentPhase(phases, item, percent) {
   if (item.state === 'up' || item.state === 'erased') return phases.length;
   if (item.phase === 'done') return phases.length - 1; // a rollout's readiness check has not passed
-  const id = percent === null ? item.phase : 'write'; // progress arrives before the batch is reloaded
+  const isInInstaller = item.profile && item.phase === 'first_boot';
+  const id = percent === null && !isInInstaller ? item.phase : 'write'; // progress arrives before the batch is reloaded
   return phases.findIndex((phase) => phase.id === id);
 }

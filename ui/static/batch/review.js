@@ -23,9 +23,10 @@ import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
 import { prepareAdvice, prepareNote } from '../review/prepare.js';
+import { leaveOutButtons, refusedSettings } from '../review/refused_settings.js';
 import { repairButtons, repairFields, reviewButtons, showField } from '../review/repair.js';
 import { reviewSettings } from '../review/settings.js';
-import { askForImage, split } from '../review/split.js';
+import { split, withOS } from '../review/split.js';
 import { allowsRestart, checkedAgain } from '../review/start.js';
 import * as subjects from '../review/subjects.js';
 import { noticesFrom, noticesOfRow, topicsOf } from '../review/topics.js';
@@ -42,12 +43,12 @@ const standingApproval = 'Holders will be able to install and erase their machin
 /**
  * @param {App} app
  * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, updates?: boolean, stays?: boolean,
- *   repair?: {from: API.FormerSettings, field: Field}}} what
+ *   repair?: {from: API.FormerSettings, field: Field}, profile?: string}} what
  *   after is a finished batch whose settings the form starts from. updates starts a drifted machine from its preset.
- *   stays says that the current page shows the progress. repair has the settings of the waiting tasks to replace
+ *   stays says that the current page shows the progress. repair has the settings of the waiting tasks to replace.
+ *   profile is the installer to start with
  */
-export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false, repair }) {
-  if (ids && !erase && !app.store.images.size) return askForImage();
+export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false, repair, profile }) {
   /** @type {ReviewDialog} */
   let dialog;
   /** @type {subjects.Listeners} */
@@ -55,17 +56,19 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
   const subject = () => {
     if (batch) return subjects.waitingBatch(app.store, batch);
     if (task) return subjects.waitingTask(task);
-    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates, from: repair?.from });
+    return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates, from: repair?.from, profile });
   };
-  return openWith([subject()], ([loaded]) => {
+  const start = () => openWith([subject()], ([loaded]) => {
     dialog = new ReviewDialog(app, loaded, stays);
     if (repair) dialog.goTo(repair.field);
   });
+  return ids && !erase ? withOS(app.store, start) : start();
 }
 
 class ReviewDialog {
   prepare = h('div');
   repair = h('div');
+  removals = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
@@ -110,7 +113,7 @@ class ReviewDialog {
     const standing = subject.kind === 'pool' && h('p.note.info', null, h('b', null, 'This is a standing approval. '), standingApproval);
     this.dialog = show({
       title: subject.title, cancel: 'Close',
-      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.repair, this.prepare, this.groups.summary, this.notices.warnings,
+      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.prepare, this.groups.summary, this.notices.warnings,
         this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
       [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
@@ -175,6 +178,7 @@ class ReviewDialog {
     const { review, second, secondPerson } = this;
     keep(this.secondNote, [second, secondPerson.askedToLift], () => secondPerson.note(second));
     this.paintNotices();
+    this.paintRemovals();
     this.paintRepair();
     const notes = commonNotes(review?.machines ?? []);
     const whose = review?.machines.map(({ machine_id, name, settings_hash }) => [machine_id, name, settings_hash]);
@@ -187,6 +191,14 @@ class ReviewDialog {
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Deselected because the plan changed: '), someOf(changed)));
     this.groups.paint(Boolean(review?.roll));
     this.paintFooter();
+  }
+
+  paintRemovals() {
+    const { settings } = this.subject, refused = refusedSettings(this.review?.machines ?? []);
+    keep(this.removals, refused, () => settings && leaveOutButtons(refused, (name) => {
+      settings.leaveOut(name);
+      settings.form.image.focus(); // the button is about to go
+    }));
   }
 
   /** A waiting task's settings are fixed, so its repair is the review of a new task that replaces it. */

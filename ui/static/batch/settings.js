@@ -5,6 +5,7 @@ import { api, Refused } from '../client/api.js';
 import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { askToDiscard } from '../lib/unsaved.js';
+import { firstOS, osChoices, osOf } from '../install/installers.js';
 import { describeNetwork } from '../install/network_form.js';
 import { ownChoice, ownSettingsNote } from '../install/own_settings.js';
 import { SettingsForm } from '../install/settings_form.js';
@@ -12,17 +13,23 @@ import { StaticAddress } from '../install/static_address.js';
 
 /** @import * as API from '../types.js' */
 
+/** The network is given as a form or as YAML. @param {string} name */
+const withAlternative = (name) => (name === 'network' ? [name, 'network_config'] : [name]);
+
 /** What a batch was given beside its preset or the machines' own settings. An override without a value switches a setting off. @param {API.FormerSettings} former */
 function typedBefore({ preset, own_settings: isOwn, overrides = [], settings }) {
   const all = /** @type {Record<string, unknown>} */ (settings);
   if (!preset && !isOwn) return all;
-  const names = overrides.includes('network') ? [...overrides, 'network_config'] : overrides;
+  const names = overrides.flatMap(withAlternative);
   return Object.fromEntries(names.map((name) => [name, all[name]]));
 }
 
+/** @param {Iterable<string>} names @returns {Record<string, undefined>} */
+const blanks = (names) => Object.fromEntries([...names].map((name) => [name, undefined]));
+
 /** What a repair starts from, so that it has no setting that the waiting task lacks. */
-const noSettings = Object.fromEntries(['disk', 'mirror', 'data', 'erase_others', 'user_data', 'keep_root_size', 'fast_boot',
-  'network', 'network_config', 'names'].map((name) => [name, undefined]));
+const noSettings = blanks(['disk', 'mirror', 'data', 'erase_others', 'user_data', 'keep_root_size', 'fast_boot',
+  'network', 'network_config', 'names', 'also_disks']);
 
 /** The settings that the review can save to a preset. */
 const savable = /** @type {const} */ ({ ssh_keys: 'SSH keys', user_data: 'user data' });
@@ -38,15 +45,18 @@ export class BatchSettings {
   #savedVersion;
   /** Whether the form has started from waiting tasks, to which the preset adds nothing but missing SSH keys. */
   #isRepair = false;
+  /** The settings that the user has removed because the installer refuses them. @type {Set<string>} */
+  #leftOut = new Set();
 
   /**
    * @param {API.Store} store @param {string[]} ids the machines
    * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task, former?: API.FormerSettings,
-   *   isRepair?: boolean}} known
-   *   own is set if any of the machines has settings of its own, and machine and lastTask if there is only one
+   *   isRepair?: boolean, installers: string[], profile?: string}} known
+   *   own is set if any of the machines has settings of its own, and machine and lastTask if there is only one.
+   *   profile is the installer that the user has already chosen
    * @param {import('../review/subjects.js').Listeners} on
    */
-  constructor(store, ids, { presets, own, machine, lastTask, former, isRepair = false }, on) {
+  constructor(store, ids, { presets, own, machine, lastTask, former, isRepair = false, installers, profile }, on) {
     this.#isRepair = isRepair;
     this.earlierKeys = lastTask?.network_config?.ssh_keys;
     this.presets = presets;
@@ -54,10 +64,12 @@ export class BatchSettings {
     this.on = on;
     this.ownNote = own && ownSettingsNote(own, ids.flatMap((id) => store.machines.get(id) ?? []));
     const newestFirst = /** @template {{created_at: string}} T @param {Map<string, T>} all */ (all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
-    this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]), machine);
+    this.form = new SettingsForm(osChoices(newestFirst(store.images).map((image) => image.name), installers), machine);
     this.form.reinstalls = ids.some((id) => store.machines.get(id)?.installed);
-    this.lastImage = [lastTask, ...newestFirst(store.batches)].find((work) => store.images.has(work?.image ?? ''))?.image;
+    const lastImage = [lastTask, ...newestFirst(store.batches)].find((work) => store.images.has(work?.image ?? ''))?.image;
+    this.lastOS = firstOS({ profile: installers.find((name) => name === lastTask?.profile) }, { image: lastImage });
     this.choice = h('select', { oninput: () => this.usePreset(this.choice.value) });
+    this.form.image.addEventListener('input', () => this.#restoreLeftOut());
     this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
     this.form.keysField.append(this.save);
@@ -88,12 +100,12 @@ export class BatchSettings {
     this.#list(former?.preset ?? this.#usualChoice);
     // A waiting task that cannot be replaced joins the batch, but only with its own image.
     const tasks = ids.map((id) => store.find(id)?.task);
-    const image = tasks.every((task) => task?.actions.includes('approve')) && tasks[0]?.image;
+    const waiting = tasks.every((task) => task?.actions.includes('approve')) ? tasks[0] : undefined;
     // A finished install has named the machine, which may have been renamed since.
     const names = lastTask?.status !== 'completed' && lastTask?.network_config?.hostname;
     const typed = isRepair ? former?.settings : former && typedBefore(former);
     const blank = isRepair && { ...noSettings, old_data: this.preset?.old_data && 'keep' }; // old_data cannot be switched off
-    this.#fill({ ...blank, ...image && { image }, ...names && { names }, ...typed });
+    this.#fill({ ...blank, ...names && { names }, ...typed, ...firstOS({ profile }, typed, waiting ?? undefined) });
     if (isRepair && this.preset && !former?.preset) {
       this.repairNote.append(` It had no preset. This install uses the default preset ${this.preset.name}, but takes only missing SSH keys from it.`);
     }
@@ -112,6 +124,7 @@ export class BatchSettings {
     this.choice.value = name;
     this.choice.focus();
     this.#unseen.clear();
+    this.#leftOut.clear();
     this.#isRepair = false;
     this.repairNote.hidden = true;
     this.#fill();
@@ -138,10 +151,39 @@ export class BatchSettings {
     return { preset: this.preset?.name, own_settings: this.own && true, settings, without: without.length ? without : undefined };
   }
 
-  /** The preset's settings that a repair must not pick up through an empty field. */
+  /** The settings that must not be inherited through an empty field: those left out, and the preset's in a repair. */
   #leftEmpty() {
+    const ofPreset = /** @type {const} */ (['disk', 'names']).filter((name) => this.#isRepair && this.preset?.[name]);
+    return [...ofPreset, ...this.#leftOut].filter((name) => !this.#isShown(name));
+  }
+
+  /** @param {string} name */
+  #isShown(name) {
+    /** @type {Record<string, unknown>} */
     const shown = this.form.read();
-    return this.#isRepair ? /** @type {const} */ (['disk', 'names']).filter((name) => this.preset?.[name] && !shown[name]) : [];
+    return withAlternative(name).some((each) => shown[each]);
+  }
+
+  /** Removes a setting, whether it was typed or is inherited. @param {string} name */
+  leaveOut(name) {
+    this.#leftOut.add(name);
+    this.#fill({ ...this.#typed(), ...blanks(withAlternative(name)) });
+    this.on.changed();
+  }
+
+  /** Another image or installer inherits again what the last one refused. */
+  #restoreLeftOut() {
+    if (!this.#leftOut.size) return;
+    const restored = [...this.#leftOut].filter((name) => !this.#isShown(name)).flatMap(withAlternative);
+    const typed = Object.entries(this.#typed()).filter(([name]) => !restored.includes(name));
+    this.#leftOut.clear();
+    this.#fill(Object.fromEntries(typed));
+  }
+
+  /** What the reader has changed, for filling the form again. */
+  #typed() {
+    const { settings, without = [] } = this.request();
+    return { ...blanks(without), ...settings, ...settings.network && { network_config: '' } };
   }
 
   /**
@@ -157,12 +199,11 @@ export class BatchSettings {
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {API.Preset[]} presets */
   take(presets) {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
-    const { settings: own, without = [] } = this.request();
-    const settings = { ...Object.fromEntries(without.map((key) => [key, undefined])), ...own };
+    const typed = this.#typed();
     const before = this.#sourcePreset;
     this.presets = presets;
     this.#list(this.preset?.name ?? this.#usualChoice);
-    this.form.userData.keepEditsDuring(() => this.#fill(settings.network ? { ...settings, network_config: '' } : settings));
+    this.form.userData.keepEditsDuring(() => this.#fill(typed));
     this.#noteUnseenChanges(before);
   }
 
@@ -199,15 +240,17 @@ export class BatchSettings {
     // A list of disks cannot show a rule, so the rule is its first entry, and a chosen disk is always sent.
     const noRule = machine?.inventory && { disk: undefined };
     if (own && !preset) {
-      this.#base = this.form.writeOwn({ ...own, settings: { ...own.settings, ...noRule } }, typed);
+      const differing = own.differing?.filter((name) => !this.#leftOut.has(name));
+      this.#base = this.form.writeOwn({ ...own, differing, settings: { ...own.settings, ...noRule } }, typed);
       if (noRule) this.form.fallBackTo({ disk: machine.disk || (machine.installed ? undefined : own.settings.disk) });
     } else {
       // With own_settings, data disks are erased only if this request says so.
       this.#base = { ...preset, ...own && { old_data: undefined }, ...noRule };
-      this.form.write({ image: this.form.image.value || this.lastImage, ssh_keys: this.earlierKeys, ...this.#base, ...typed });
+      const os = firstOS(typed, this.#base, osOf(this.form.image.value), this.lastOS);
+      this.form.write({ ssh_keys: this.earlierKeys, ...this.#base, ...typed, ...os });
       const inherited = this.#isRepair ? { disk: undefined, names: undefined } : { disk: preset?.disk };
       const defaultKeys = this.presets.find((p) => p.default)?.ssh_keys;
-      this.form.fallBackTo({ ssh_keys: defaultKeys, ...this.#base, ...inherited, ...machine?.disk && { disk: machine.disk } });
+      this.form.fallBackTo({ ssh_keys: defaultKeys, ...this.#base, ...inherited, ...blanks(this.#leftOut), ...machine?.disk && { disk: machine.disk } });
     }
     this.userData.open ||= this.form.userData.value !== '';
     if (this.ownNote) this.ownNote.hidden = Boolean(preset) || this.#isRepair;
@@ -224,7 +267,7 @@ export class BatchSettings {
     this.saveUserData.textContent = `Save to preset ${source?.name}`;
     const namesAndDisk = this.form.machine ? [] : [s.names ?? (!this.#isRepair && preset?.names), `disk: ${s.disk ?? this.form.disk.placeholder}`];
     this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
-      s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
+      s.also_disks && 'additional installer disks', s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 
   /**

@@ -6,14 +6,14 @@ import { api, Refused } from '../client/api.js';
 import { ask } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
-import { askForImage } from '../review/split.js';
+import { withOS } from '../review/split.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
 
 /** @param {App} app @param {'create'|'install'|'erase'|'approve'} action @param {API.MachineRow} row null for create */
 export function open(app, action, row) {
-  if (action === 'create') return app.store.images.size ? askForMachine(app) : askForImage();
+  if (action === 'create') return withOS(app.store, () => askForMachine(app));
   // The machine's page and the Overview's checklist show the progress themselves.
   const stays = app.router.here === `#/${row.key}` || (action === 'install' && app.router.here === '#/overview');
   const what = action === 'approve' ? { task: row.task?.id } : { machines: [row.machine.id], erase: action === 'erase' };

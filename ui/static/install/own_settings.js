@@ -5,8 +5,11 @@ import { h } from '../lib/html.js';
 
 /** @import * as API from '../types.js' */
 
+/** An installer that does not report leaves its settings too. @param {API.Machine} [machine] */
+const wasInstalled = (machine) => Boolean(machine?.installed) || machine?.state === 'handed over';
+
 /** Whether LPMOS has installed the machine, or its record names a preset. @param {API.Machine} [machine] */
-export const hasOwnSettings = (machine) => Boolean(machine?.installed || machine?.preset);
+export const hasOwnSettings = (machine) => wasInstalled(machine) || Boolean(machine?.preset);
 
 /** The choice that stands in the list of presets for the machines' own settings. */
 export const ownChoice = ['', 'Current settings'];
@@ -14,12 +17,12 @@ export const ownChoice = ['', 'Current settings'];
 /** @type {Record<string, string>} */
 const names = {
   ssh_keys: 'SSH keys', network_config: 'network', user_data: 'user data', fast_boot: 'fast boot', keep_root_size: 'root size',
-  data: 'data disks', erase_others: 'other disks',
+  data: 'data disks', erase_others: 'other disks', profile: 'installer', also_disks: 'additional installer disks',
 };
 
 /** Says where the form's values come from. @param {API.OwnSettings} own @param {API.Machine[]} machines */
 export function ownSettingsNote({ differing = [] }, machines) {
-  const installed = machines.filter((m) => m?.installed).length;
+  const installed = machines.filter(wasInstalled).length;
   const own = [...new Set(differing.map((name) => names[name] ?? name))];
   let origin = 'Each machine uses its own settings or preset.';
   if (machines.length === 1) origin = installed ? 'Uses the machine’s current settings and OS disk.' : 'Uses the preset assigned to the machine.';

@@ -6,6 +6,8 @@ import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { keyField } from '../lib/key_field.js';
 import { bytes } from '../lib/text.js';
+import { choiceOf, firstOS, osOf } from './installers.js';
+import { words } from './network_fields.js';
 import { NetworkForm } from './network_form.js';
 import { DataForm } from './storage_form.js';
 import { UserDataEditor } from './user_data_editor.js';
@@ -14,7 +16,7 @@ import { UserDataEditor } from './user_data_editor.js';
 
 /**
  * @typedef {import('./network_form.js').NetworkSettings & import('./storage_form.js').DataSettings & {image?: string, disk?: string, mirror?: boolean,
- *   fast_boot?: boolean, keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
+ *   profile?: string, also_disks?: string[], fast_boot?: boolean, keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
  */
 
 /** @param {string} name @param {HTMLElement} box @param {string} label @param {string} hint */
@@ -33,7 +35,7 @@ export class SettingsForm {
   #wasTypedIn = false;
 
   /**
-   * @param {string[][]} images the choices: value and text
+   * @param {string[][]} images the images and installers to choose from: value and text
    * @param {API.Machine} [machine] the only one to install, whose disks can be chosen; otherwise a rule is typed
    */
   constructor(images, machine) {
@@ -45,6 +47,7 @@ export class SettingsForm {
     this.keys = textArea(2);
     this.names = textInput();
     this.disk = disks ? h('select', null, options([['', ''], ...disks])) : textInput();
+    this.alsoDisks = textInput();
     this.diskIDs = disks?.map(([id]) => id) ?? [];
     this.second = h('select', null, options([['', 'closest match'], ...disks ?? []]));
     this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
@@ -54,12 +57,14 @@ export class SettingsForm {
     this.keepRoot = h('input', { type: 'checkbox' });
     this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
     this.network = new NetworkForm();
-    this.imageField = field('image', 'Image', this.image);
+    this.imageField = field('image', images.some(([choice]) => osOf(choice).profile) ? 'Image or installer' : 'Image', this.image);
     this.keysField = keyField('ssh_keys', 'SSH keys', this.keys);
     this.namesField = machine ? field('names', 'Hostname', this.names)
       : field('names', 'Hostnames', this.names, 'web-{01..40}, from labels: {role}-{rack}-{unit}, or from LLDP: {switch}-{port}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
     this.secondField = field('second_disk', 'Second disk', this.second);
+    this.alsoDisksField = field('also_disks', 'Additional installer disks', this.alsoDisks, 'Serials or WWNs, for an installer that writes to several disks');
+    this.image.addEventListener('input', () => this.#offerAlsoDisks());
     this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'with kexec (skips POST)'),
       switchField('mirror', this.mirror, 'Mirror', 'the OS on two bootable disks (RAID 1)')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
@@ -73,7 +78,7 @@ export class SettingsForm {
   /** All fields but those of the image, the keys, the user data and the switches, and the hostname and disk of one machine. */
   otherFields() {
     const first = this.machine ? this.secondField : h('div.pair', null, this.namesField, this.diskField);
-    return [first, this.data.el, this.othersField, this.firstBootFields];
+    return [first, this.alsoDisksField, this.data.el, this.othersField, this.firstBootFields];
   }
 
   /** Whether the user has typed user data or network YAML that these settings lack. @param {Settings} saved */
@@ -100,13 +105,19 @@ export class SettingsForm {
     if (this.secondField.hidden || this.second.value === this.disk.value) this.second.value = '';
   }
 
+  /** A value stays visible with an image too, so that it can be removed. */
+  #offerAlsoDisks() { this.alsoDisksField.hidden = !osOf(this.image.value).profile && !this.alsoDisks.value; }
+
   /** @param {Settings} s */
   write(s) {
     this.#differing = undefined;
     for (const box of Object.values(this.#boxes)) box.indeterminate = false;
-    const missing = s.image && !this.images.some(([name]) => name === s.image) ? [[s.image, `${s.image} (missing)`]] : [];
+    const choice = choiceOf(s);
+    const missing = choice && !this.images.some(([value]) => value === choice) ? [[choice, `${choice} (missing)`]] : [];
     this.image.replaceChildren(...options([...this.images, ...missing]));
-    if (s.image) this.image.value = s.image;
+    if (choice) this.image.value = choice;
+    this.alsoDisks.value = s.also_disks?.join(', ') ?? '';
+    this.#offerAlsoDisks();
     this.keys.value = s.ssh_keys?.join('\n') ?? '';
     this.names.value = s.names ?? '';
     const disk = s.disk ?? '', first = this.diskIDs.includes(disk) ? disk : this.diskIDs.find((id) => disk.startsWith(`${id},`)) ?? disk;
@@ -135,14 +146,15 @@ export class SettingsForm {
   writeOwn({ settings, differing = [] }, typed) {
     this.write(settings);
     // Compared as the form reads them back, untouched settings are never sent, even if it cannot show all of one.
-    const base = { ...this.read(), image: settings.image, user_data: settings.user_data };
-    const image = typed.image ?? settings.image;
-    this.write({ ...settings, ...typed, image });
+    const base = { ...this.read(), ...firstOS(settings), user_data: settings.user_data };
+    const os = firstOS(typed, settings);
+    this.write({ ...settings, ...typed, ...os });
     this.fallBackTo({});
     this.#differing = differing;
-    if (differing.includes('image')) {
+    if (differing.includes('image') || differing.includes('profile')) {
       this.image.prepend(...options([['', eachOwn]]));
-      this.image.value = image ?? '';
+      this.image.value = choiceOf(os);
+      this.#offerAlsoDisks();
     }
     for (const [name, box] of Object.entries(this.#boxes)) box.indeterminate = differing.includes(name) && !(name in typed);
     if (differing.includes('ssh_keys')) this.keys.placeholder = eachOwn;
@@ -159,6 +171,7 @@ export class SettingsForm {
   /** The settings that differ from those of a preset. @param {Settings & Record<string, unknown>} preset @returns {Settings} */
   differenceFrom(preset) {
     const shown = this.read();
+    if (shown.profile !== preset.profile) preset = { ...preset, also_disks: undefined }; // only the same profile inherits them
     if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
     return Object.fromEntries(Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key])));
   }
@@ -169,7 +182,7 @@ export class SettingsForm {
     const shown = this.read();
     const switches = ['mirror', 'fast_boot', 'keep_root_size', 'data', 'erase_others'];
     // An empty disk or key field falls back to a preset, and shows that. It clears a machine's own setting.
-    const clearable = [...switches, 'user_data', ...this.#differing ? ['disk', 'ssh_keys'] : []];
+    const clearable = [...switches, 'user_data', 'also_disks', ...this.#differing ? ['disk', 'ssh_keys'] : []];
     const wasOnForSome = (/** @type {string} */ key) => this.#differing?.includes(key) && this.#boxes[key]?.indeterminate === false;
     const off = clearable.filter((key) => (preset[key] || wasOnForSome(key)) && !shown[key]);
     return off.length ? off : undefined;
@@ -179,7 +192,8 @@ export class SettingsForm {
   read() {
     const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
     return {
-      image: this.image.value || undefined,
+      ...osOf(this.image.value),
+      also_disks: words(this.alsoDisks),
       ssh_keys: keys.length ? keys : undefined,
       names: this.names.value.trim() || undefined,
       disk: [this.disk.value.trim(), this.second.value].filter(Boolean).join(',') || undefined,

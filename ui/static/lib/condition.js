@@ -14,7 +14,7 @@ export function signOf(row) {
   if (worst) return severitySigns[worst.severity];
   if (row.phase !== 'installed') return row.phase;
   const isUnmonitored = row.machine?.power?.state === 'off' || Boolean(row.machine?.out_of_service);
-  return isUnmonitored || row.unseen || row.written ? 'idle' : 'installed';
+  return isUnmonitored || row.unseen || row.written || row.handedOver ? 'idle' : 'installed';
 }
 
 /** @param {API.Batch} batch @param {string[]} signs of the machines whose latest task is in the batch */

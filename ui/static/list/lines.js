@@ -16,7 +16,7 @@ import { phases, Row } from './row.js';
  */
 
 /** @type {Record<string, string>} */
-const titles = { needs: 'Needs attention', others: 'Needs attention from someone else', working: 'In progress', fresh: 'Discovered', expected: 'Declared', erased: 'Erased', rest: 'Installed' };
+const titles = { needs: 'Needs attention', others: 'Needs attention from someone else', working: 'In progress', fresh: 'Discovered', expected: 'Declared', erased: 'Erased', handedOver: 'Handed over to an installer', rest: 'Installed' };
 const groups = Object.keys(titles);
 
 /** @param {string} a @param {string} b */

@@ -48,7 +48,8 @@ export class Row {
     this.revision = ++Row.revision;
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
     this.phase = (m ?? t)?.phase ?? '';
-    this.group = this.problems.length > 0 ? 'needs' : groupOf[this.phase] ?? 'rest';
+    if (this.problems.length > 0) this.group = 'needs';
+    else this.group = this.handedOver ? 'handedOver' : groupOf[this.phase] ?? 'rest';
   }
 
   /** @returns {string} */
@@ -90,6 +91,10 @@ export class Row {
   get working() { return this.phase === 'installing' || this.phase === 'erasing'; }
   /** The disk is complete, but its system has not come up yet. */
   get written() { return this.state === 'written'; }
+  /** Its task has started an installer, whose OS has yet to report. */
+  get runsInstaller() { return Boolean(this.task?.profile) && this.task?.status === 'installing'; }
+  /** Its installer does not report, so the result is unknown. */
+  get handedOver() { return this.state === 'handed over'; }
   /** What its task is. */
   get work() { return this.task?.erase ? 'erase' : 'install'; }
   /** Its system has lost a disk, or its storage has a fault. */
@@ -99,8 +104,11 @@ export class Row {
   get unseen() { return Boolean(this.machine?.unseen_since); }
   /** @returns {number} */
   get percent() { return this.task?.progress?.percentage ?? 0; }
-  /** How full the bar is, or null for none. */
-  get bar() { return this.working ? this.percent : this.written ? 100 : null; }
+  /** How full the bar is, or null for none. An installer reports no progress. */
+  get bar() {
+    if (this.task?.profile) return null;
+    return this.working ? this.percent : this.written ? 100 : null;
+  }
   /** Megabits a second. @returns {number} */
   get speed() { return this.phase === 'installing' ? this.task?.progress?.details?.speed_mbps ?? 0 : 0; }
   /** When it was last heard from, in ms; NaN for never. */

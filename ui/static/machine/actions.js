@@ -14,7 +14,7 @@ import { askToSwitch } from './power.js';
 
 /** The label and the hint of each action that the node offers by name. @type {Record<string, [string, string]>} */
 const words = {
-  install: ['Install…', 'Choose an image and review the target disk'],
+  install: ['Install…', 'Choose an image or installer, and review the target disk'],
   reinstall: ['Reinstall…', 'Change the image or settings, and review the target disk'],
   approve: ['Review…', 'Review and approve the disks to erase'],
   retry: ['Retry…', 'Run the same task again'],
@@ -217,7 +217,7 @@ export class Actions {
           run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'rescue')),
         };
       case 'boot_agent':
-        return can('boot') && { label: 'Boot the agent…', run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'agent')) };
+        return (can('boot') || row.runsInstaller) && { label: 'Boot the agent…', run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'agent')) };
       default:
         return false;
     }

@@ -5,7 +5,7 @@ import { signOf } from '../lib/condition.js';
 import { h, state } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { addressText } from './hardware.js';
-import { memory, plural, stamp } from '../lib/text.js';
+import { memory, plural, stamp, when } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
 
@@ -52,7 +52,7 @@ export function strip({ row, full: m, task }, now) {
   return h('dl.card.strip', null,
     powerCell(row.machine?.power),
     cell('Address', address || none('None yet'), row.mac && h('span.mono', null, row.mac)),
-    systemCell(m, now), hardwareCell(m), m.login && loginCell(m.login),
+    systemCell(m, task, now), hardwareCell(m), m.login && loginCell(m.login),
     m.rescue && cell('Rescue system', command(m.rescue.text), m.rescue.fingerprints?.join(', ')));
 }
 
@@ -70,12 +70,13 @@ function powerCell({ state: is, doing, driver } = { state: 'unknown', driver: 'b
   return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Unknown'), doing || (switchedBy[driver] ?? driver));
 }
 
-/** @param {API.Machine} m @param {number} now */
-function systemCell(m, now) {
+/** @param {API.Machine} m @param {API.Task|null} task @param {number} now */
+function systemCell(m, task, now) {
   if (m.unfinished) return cell('OS', none('None'), 'install or erase incomplete');
   if (m.every_boot) return cell('OS', m.every_boot.profile, 'booted from the network');
   if (m.erased) return cell('OS', none('None'), 'disks erased');
   if (m.installed) return cell('OS', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'possibly replaced by a boot profile');
+  if (task?.profile && when(task.started_at) >= when(m.reported_at)) return cell('OS', none('Unknown'), `handed over to ${task.image}`);
   const found = m.inventory?.disks?.find((d) => d.contents?.os && reportedContents(m, d).role === 'os')?.contents.os;
   if (found) return cell('OS', found, 'detected on disk');
   return cell('OS', none(m.inventory ? 'None found' : 'Unknown'));

@@ -193,11 +193,13 @@ function fastBootNote(app, m) {
 function machineNotes({ app, row, full: m, actions }, now) {
   if (!m) return null;
   const { next_boot: once, every_boot: always } = m;
+  // The task has its own notes. A profile that erases has no task only if an earlier release accepted it.
+  const isInstallerTask = once?.erases && row.task?.profile && row.actions.includes('cancel');
   const start = row.actions.includes('power_on') ? 'Use the Power menu to boot the machine from the network, or start an install. ' : 'Power on the machine and boot it from the network. ';
   return [
     m.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('span.soft', null, ' · New installs are blocked. '), actions.button('service', { small: true })),
     row.phase === 'expected' && h('p.note.info', null, start, 'Hardware and disks appear here after the agent reports them.'),
-    once && h(once.erases ? 'p.note' : 'p.note.info', null, h('b', null, `Boots ${once.profile} once: `),
+    once && !isInstallerTask && h(once.erases ? 'p.note' : 'p.note.info', null, h('b', null, `Boots ${once.profile} once: `),
       `requested by ${once.by || 'an unknown user'}; ${once.waits}. Expires at ${stamp(once.expires, now)}.`, once.erases && ` The profile may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
       `set by ${always.by || 'an unknown user'} at ${stamp(always.at, now)}. A one-time boot takes precedence, and an install clears this setting.`),

@@ -43,7 +43,7 @@ export function taskCard({ row, task: t, full: m }, batch, now) {
   const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
   const times = [['created', t.created_at], ['started', t.started_at], ['finished', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
   return card({ title: t.erase ? 'Erase task' : 'Install task', actions: taskState(t, signOf(row) === 'installed') }, facts([
-    ['Image', t.image], ...diskFacts(t, m), ['Sources', sources(t.progress?.details)],
+    t.profile ? ['Installer', t.profile] : ['Image', t.image], ...diskFacts(t, m), ['Sources', sources(t.progress?.details)],
     ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, plural(batch.total, 'machine', 'machines'))],
     ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
     [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
@@ -53,7 +53,8 @@ export function taskCard({ row, task: t, full: m }, batch, now) {
 }
 
 /** A task stays approved when its machine fails to start. @param {API.Task} t @param {boolean} isHealthy its OS is known to be healthy */
-function taskState({ phase, status, first_boot: boot }, isHealthy = false) {
+function taskState({ phase, status, profile, came_up: cameUp, first_boot: boot }, isHealthy = false) {
+  if (profile && status === 'completed' && !cameUp) return state('idle', 'handed over');
   if (boot?.result === 'failed' && !isHealthy) return state('warning', status);
   const sign = phase === 'installed' && !isHealthy ? 'idle' : phase;
   return state(sign, phase === 'failed' && status !== 'interrupted' ? 'failed' : status.replaceAll('_', ' '));
@@ -66,9 +67,10 @@ function diskFacts(t, m) {
   /** @type {Disk[]} */
   const others = plan?.untouched?.filter((d) => !media.includes(diskID(d))) ?? [];
   const kept = others.filter((d) => purposeOf(layout, d)), untouched = others.filter((d) => !kept.includes(d));
+  const written = plan ? erasedDisks(plan).slice(0, t.profile ? undefined : 1) : [];
   const emptied = plan ? plural(erasedDisks(plan).length, 'disk', 'disks') : t.erase_disks?.join(', ') ?? 'all disks';
   return [
-    ['Disk', !t.erase && !layout && (plan ? diskName(plan.erase) : t.disk_layout?.disk)],
+    ['Disk', !t.erase && !layout && (plan ? written.map((d) => h('p', null, diskName(d))) : t.disk_layout?.disk)],
     ['Erases', plan && layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && layout && byPurpose(layout, kept)],
     ['Erase', t.erase && `${emptied} (${t.erase})`], ['Other disks', t.erase_others && `erased (${t.erase_others})`],
     ['Not erasable', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],

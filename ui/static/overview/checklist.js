@@ -2,6 +2,7 @@
 
 import { api } from '../client/api.js';
 import { follow } from '../client/follow.js';
+import { loadInstallers } from '../install/installers.js';
 import { h, keep } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
@@ -19,6 +20,7 @@ const rackRange = /^10\.(77|10[1-5])\.64\.0-10\.(77|10[1-5])\.127\.255$/;
 export class Checklist {
   /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
   /** @type {API.Preset[]|null} */ #presets = null;
+  /** @type {string[]} */ #installers = [];
   #fleet = firstMachines([]);
   #looked = -1;
   /** Once it has been on the screen it stays, so that the last tick is seen. */
@@ -64,8 +66,9 @@ export class Checklist {
 
   async #load() {
     try {
-      /** @type {[API.PresetList, API.Network]} */
-      const [presets, network] = await Promise.all([api.presets(), api.network()]);
+      /** @type {[API.PresetList, API.Network, string[]]} */
+      const [presets, network, installers] = await Promise.all([api.presets(), api.network(), loadInstallers()]);
+      this.#installers = installers;
       this.#presets = presets.presets;
       this.#interfaces = network.interfaces;
     } catch {
@@ -90,7 +93,7 @@ export class Checklist {
     /** What has been achieved in each step, or "". */
     const done = {
       network: servesNothing ? '' : served(this.#interfaces),
-      image: [...store.images.keys()].slice(0, 3).join(', '),
+      image: [...store.images.keys(), ...this.#installers].slice(0, 3).join(', '),
       key: keyed ? `${plural(keyed.ssh_keys?.length ?? 0, 'key', 'keys')} in preset ${keyed.name}` : '',
       boot: reported ? `${reported.name} discovered` : '',
       install: installed ? `${installed.name} is running ${installed.image}` : '',

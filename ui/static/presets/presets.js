@@ -12,12 +12,13 @@ import { menu, rule } from '../lib/menu.js';
 import { card, empty, pageHead } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
 import { groupBy } from '../list/lines.js';
+import { loadInstallers, osChoices } from '../install/installers.js';
 import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
 import { userDataGist } from '../install/user_data_parts.js';
 import { replacing, storedIn } from '../settings/parts.js';
-import { facts } from '../lib/sheet.js';
+import { facts, openWith } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
 import { guardUnsavedText } from '../lib/unsaved.js';
@@ -76,10 +77,11 @@ function presetCard(app, p, drifted) {
     actions: [h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => edit(app, p), aria: { label: `Edit ${p.name}` } }, 'Edit'),
       menu('More', () => items(app, p), { small: true, name: `More actions for ${p.name}` })],
   }, facts([
-    ['Image', imageOf(app.store, p)],
+    p.profile ? ['Installer', h('a', { href: '#/settings/profiles' }, p.profile)] : ['Image', imageOf(app.store, p)],
     ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('inherited from the default preset'))],
     ['Hostnames', p.names ?? unset('same as the machine name')],
     ['OS disk', p.disk ?? unset('chosen automatically')],
+    ['Additional installer disks', p.also_disks?.join(', ')],
     ['Mirror', p.mirror && 'OS mirrored on two disks'],
     ['Data disks', p.data?.map((d) => h('p', null, describeData(d)))],
     ['Existing data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
@@ -137,7 +139,12 @@ const keyName = (key) => /\sAAAA\S+\s+(.+)/.exec(key)?.[1] ?? `…${key.slice(-8
 
 /** @param {App} app @param {API.Preset} preset a new one if it has no name @param {boolean} [isFirst] */
 function edit(app, preset, isFirst = false) {
-  const form = new SettingsForm([['', 'Choose at each install'], ...[...app.store.images.keys()].map((image) => [image, image])]);
+  return openWith([loadInstallers()], ([installers]) => showEditor(osChoices([...app.store.images.keys()], installers), preset, isFirst));
+}
+
+/** @param {string[][]} choices the images and installers @param {API.Preset} preset @param {boolean} isFirst */
+function showEditor(choices, preset, isFirst) {
+  const form = new SettingsForm([['', 'Choose at each install'], ...choices]);
   form.write(preset);
   const name = textInput({ value: preset.name, required: true, disabled: Boolean(preset.name) });
   const isDefault = h('input', { type: 'checkbox', checked: preset.default, disabled: preset.default });

@@ -54,7 +54,7 @@ export class RackPanel {
     setText(this.word, word);
     setText(this.place, [`rack ${row.label('rack')}`, row.label('unit') && `unit ${row.label('unit')}`].filter(Boolean).join(', '));
     setText(this.status, row.status(now));
-    setAttrs(this.track, { 'aria-valuenow': String(Math.round(row.bar ?? 0)) }).hidden = !row.working;
+    setAttrs(this.track, { 'aria-valuenow': String(Math.round(row.bar ?? 0)) }).hidden = !row.working || row.bar === null;
     this.fill.style.transform = `scaleX(${row.percent / 100})`;
     this.#actions(row, why, who);
     this.#details(row);

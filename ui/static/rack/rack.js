@@ -49,7 +49,7 @@ class Unit {
     this.version = row.version;
     this.el.style.backgroundSize = `${row.bar ?? 0}% 100%`;
     setText(this.name, row.name);
-    setText(this.word, row.working && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
+    setText(this.word, row.working && row.bar !== null && !row.stall ? `${Math.round(row.percent)} %` : this.loose ? this.where : state);
     setText(this.image, row.image);
     setText(this.address, row.ip);
     showFlags(this.flags, row);

@@ -1,16 +1,10 @@
-// What the review and the boot dialog say about second approvers, changed plans and other people's tasks.
+// What dialogs say about second approvers and other people's tasks.
 
 import { dismiss } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { stamp } from '../lib/text.js';
 
 /** @import * as API from '../types.js' */
-
-/** @param {string[]} changed how the plan differs from the one that was read */
-export function changedNote(changed) {
-  return changed.length > 0 && h('div.note', { role: 'alert' },
-    h('p', null, 'The plan changed, so nothing was started. Review the changes:'), h('ul', null, changed.map((c) => h('li', null, c))));
-}
 
 /** Tells in advance that it takes two people, and lets an admin lift the cap instead. */
 export class SecondPerson {

@@ -5,7 +5,7 @@
 const switches = {
   mirror: 'Mirror', 'erase-others': 'Other disks: Erase', 'allow-unencrypted': 'Allow an unencrypted OS', 'skip-clear': 'Do not clear used disks',
   static: 'IP address: Static IP', network: 'Additional networks', route: 'Routes', gateway: 'Gateway', data: 'Data disks',
-  'network-config': 'Network YAML', ready: 'Readiness check',
+  'any-contents': 'Erase these disks whatever they now hold', 'network-config': 'Network YAML', ready: 'Readiness check',
 };
 
 /** These flags may be followed by a value. @type {Record<string, string>} */

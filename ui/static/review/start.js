@@ -1,23 +1,10 @@
 // @ts-check
 // Says before the click how a machine gets to netboot, and how old the report is that its plan rests on.
 
-import { h } from '../lib/html.js';
-import { span, when } from '../lib/text.js';
-
 /** @import * as API from '../types.js' */
 
 export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review, '
   + 'so you may have to approve again.';
-
-/** @param {API.Start} start @param {number} now */
-const lastSeen = (start, now) => `The disks were last scanned ${span(now - when(start.reported_at))} ago.`;
-
-/** @param {string} name @param {API.Start} start @param {number} now */
-export function startNote(name, start, now) {
-  return h('div.note.start', null, h('p', null, h('b', null, `${name} ${start.text}.`)),
-    start.in_advance && h('p', null, `${lastSeen(start, now)} ${checkedAgain}`),
-    start.later && h('p', null, `Nothing is erased yet. Approve the plan after the machine boots from the network, because ${start.later}.`));
-}
 
 /**
  * Whether the click allows a restart. A machine that was shown as off may be running by now, and only an

@@ -6,9 +6,11 @@ import { rollFields } from '../batch/roll.js';
 import { BatchSettings } from '../batch/settings.js';
 import { api, call, Refused } from '../client/api.js';
 import { EraseForm } from '../erase/form.js';
+import { loadInstallers } from '../install/installers.js';
 import { hasOwnSettings } from '../install/own_settings.js';
 import { bytes } from '../lib/text.js';
 import { inFormWords } from './form_words.js';
+import { withFormFix } from './refused_settings.js';
 
 /** @import * as API from '../types.js' */
 
@@ -46,9 +48,10 @@ const decisionOf = ({ plans, confirm, over_cap, allow_lockout }, serials) => ({
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {boolean} erases @param {Listeners} on
- * @param {{after?: string, updates?: boolean, from?: API.FormerSettings}} start as in the review's open @returns {Promise<Subject>}
+ * @param {{after?: string, updates?: boolean, from?: API.FormerSettings, profile?: string}} start as in the review's open
+ * @returns {Promise<Subject>}
  */
-export async function selection(store, ids, erases, on, { after, updates, from }) {
+export async function selection(store, ids, erases, on, { after, updates, from, profile }) {
   /** @type {API.Machine|undefined} */
   const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
   const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
@@ -59,7 +62,7 @@ export async function selection(store, ids, erases, on, { after, updates, from }
   /** @type {API.Review|undefined} */
   const earlier = corrected && (corrected.keeps_settings || !machine) ? await api.reviewBatch(corrected.id) : undefined;
   const former = from || (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
-  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former, isRepair: Boolean(from) });
+  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former, isRepair: Boolean(from), profile });
   const roll = (machine && !earlier?.roll) || erases ? undefined : rollFields(on.changed, earlier?.roll);
   const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
   return {
@@ -81,7 +84,7 @@ export async function selection(store, ids, erases, on, { after, updates, from }
       /** @type {Review} */
       const review = await api.planBatch({ ...request, machines: known(), roll: roll?.read(), restart: true }).catch(throwInFormWords);
       settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
-      return { ...review, request };
+      return { ...review, machines: review.machines.map(withFormFix), request };
     },
     approve: async (approval, { request, roll }) => batchResult(await api.createBatch({ ...request, ...approval, roll })),
   };
@@ -89,13 +92,13 @@ export async function selection(store, ids, erases, on, { after, updates, from }
 
 /**
  * @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
- * @param {{own?: API.OwnSettings, former?: API.FormerSettings, isRepair: boolean}} start
+ * @param {{own?: API.OwnSettings, former?: API.FormerSettings, isRepair: boolean, profile?: string}} start
  */
-async function installSettings(store, ids, machine, on, { own, former, isRepair }) {
+async function installSettings(store, ids, machine, on, { own, ...start }) {
   const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
-  const [{ presets }, lastTask] = await Promise.all([api.presets(),
+  const [{ presets }, installers, lastTask] = await Promise.all([api.presets(), loadInstallers(),
     machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
-  return new BatchSettings(store, ids, { presets, own: hasOwn ? own : undefined, machine, lastTask, former, isRepair }, on);
+  return new BatchSettings(store, ids, { ...start, presets, installers, own: hasOwn ? own : undefined, machine, lastTask }, on);
 }
 
 /** @param {unknown} e @returns {never} */
@@ -149,7 +152,8 @@ function reviewOfTask(task, row, machine) {
     settings: settings && [settings], repair_from: task.repair_from, image_waits: wait ? [wait] : [],
     storage_layouts: layout && [{ ...layout, machine_ids: [machine.id] }],
     facts: [
-      ['Image', image?.name && `${image.name}, ${bytes(image.size_bytes)}, ${image.digest.slice(0, 12)}`],
+      ['Installer', task.profile],
+      ['Image', !task.profile && image?.name && `${image.name}, ${bytes(image.size_bytes)}, ${image.digest.slice(0, 12)}`],
       ['Pairing code', machine.pairing_code && `${machine.pairing_code} (should match the machine’s console)`]],
   };
 }

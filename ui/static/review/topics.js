@@ -24,6 +24,7 @@ export function noticesOfRow(row, common, refused) {
     ...(row.notices ?? []).filter(({ text }) => !common.some((notice) => notice.text === text)),
     ...common,
     ...noticesFrom('warning', 'Plan must be approved later', [later && `approve the plan after the machine boots from the network, because ${later}`]),
+    ...noticesFrom('warning', 'Installer does not report', [row.no_report && 'LPMOS cannot tell whether the install succeeds']),
     ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is unavailable', [row.fast_boot_text]),
     ...noticesFrom('routine', 'OS network configuration', [row.uplink_text, ...row.network_lines ?? []]),
   ];
