@@ -34,27 +34,21 @@ set -eo pipefail
 exec >/dev/console 2>&1 # FAI would keep the reason for a failure in its log
 ctam
 curl -fsS ${answers}finish.sh | bash -e
+curl -fsS ${answers}report.sh | chroot $target sh -e
 curl -fsS ${answers}boot_order.sh | chroot $target sh
 `,
 }
 
-// faiAnswers use two parts of the built-in answer files: the commands of the preseed that install the first-boot
-// report, and the script that restores the boot order.
+// faiAnswers use two parts of the built-in answer files: the scripts that report the first boot and restore the
+// boot order.
 func faiAnswers(t *testing.T) map[string]string {
-	preseed, err := debian.Preseed("http://mirror.invalid/debian", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	report := regexp.MustCompile(`(?s)printf '\[Unit\].*systemctl enable lpmos-up`).FindString(preseed)
-	if report == "" {
-		t.Fatalf("the preseed installs no first-boot report:\n%s", preseed)
-	}
 	bootOrder, err := os.ReadFile(filepath.Join(repository(t), "images/installer/boot_order.sh"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return map[string]string{
 		"boot_order.sh": string(bootOrder),
+		"report.sh":     debian.ReportScript,
 		"disk_config": `disk_config {{disk}} disklabel:gpt fstabkey:uuid bootable:1
 primary /boot/efi 128 vfat rw
 primary / 512- ext4 rw
@@ -77,7 +71,7 @@ Address={{static_address}}/{{prefix}}
 Gateway={{gateway}}
 DNS={{dns}}
 END
-` + report + "\n",
+`,
 	}
 }
 

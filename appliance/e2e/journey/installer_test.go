@@ -59,25 +59,23 @@ func TestInstallersAreRolledOutTwoAtATime(t *testing.T) {
 	}
 }
 
-// The node's timeouts for a first boot are fixed, so this test is idle for a quarter of an hour.
+// The node's timeout for a first boot is fixed, so this test is idle for 12 minutes.
 func TestAnInstallerThatNeverReportsStopsARollout(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRack(t, oneNode, 12)
 	r.installAll()
 	const silent = 2
 	r.run(r.lpmos("machine", "set", r.simName(silent), "--label", "sim=silent"))
-	r.silence = 20 * time.Minute
-	r.expect(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data", "--wait")...), 1, r.simName(silent))
+	r.expect(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data", "--wait")...), 1,
+		r.simName(silent)+": STALLED", "installer-silent", "8 queued")
 
-	stop := r.awaitStop(string(fleet.StopSilent))
-	if want := r.machineNamed(r.simName(silent)).ID; stop.MachineID != want {
-		t.Errorf("the rollout stopped at %s, want %s", stop.MachineID, want)
-	}
 	if got, want := r.starts(), []int{2, 2, 2, 2, 1, 1, 1, 1, 1, 1, 1, 1}; !slices.Equal(got, want) {
 		t.Errorf("the machines started %v installers, want %v", got, want)
 	}
-	if got := r.fleet.count(sim.OSStoppedLine); got < 4 || r.fleet.mostDown() != 2 {
-		t.Errorf("got %d shutdowns, with %d machines down at once; want the first two pairs", got, r.fleet.mostDown())
+	for i := 4; i < r.machines; i++ {
+		if r.fleet.count(fmt.Sprintf(" sim%d %s", i, sim.OSStoppedLine)) > 0 {
+			t.Errorf("%s was shut down after the silent machine", r.simName(i))
+		}
 	}
 	if task := r.taskOf(silent); task.Status == wire.StatusCompleted || task.CameUp != nil {
 		t.Errorf("the silent machine's task is %s, with first boot %+v", task.Status, task.CameUp)
