@@ -197,10 +197,12 @@ func TestALateReportOfAFailedInstallerChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAnOSMayReportAfterItsSilentTaskWasDeleted(t *testing.T) {
+func TestASilentTaskIsDeletedOnlyAfterItsInstaller(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRig(t, strings.ReplaceAll(boundKickstart, "{{up}}", ""))
 	r.handOver(installerTask("t1"))
+	r.refused(Conflict, DeleteTask{TaskID: "t1"})
+	r.must(report("boot-2", withDebian(sda()), dataDisk()))
 	r.must(DeleteTask{TaskID: "t1"}, ReportUp{PhoneToken: "token-t1", Hostname: "web1"})
 }
 

@@ -322,6 +322,9 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 	if t.underWay() {
 		return nil, refuse(Conflict, "task %s is %s; cancel it before you delete it", t.ID, t.Status)
 	}
+	if m := s.machines[t.MachineID]; m != nil && m.installing(c.At) && m.LastBoot.TaskID == t.ID {
+		return nil, m.refuseInstalling() // its installer's answers are made from the task's plan
+	}
 	s.keepEvidence(t)
 	s.keepSpec(t)
 	s.load.replace(t, nil)
