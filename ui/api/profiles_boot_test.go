@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func (r reviewRack) bootApproval() string {
@@ -84,4 +85,28 @@ func TestTheBootPreviewWithholdsTheUserDataOfAWaitingTask(t *testing.T) {
 	if preview.Plan == nil || strings.Contains(preview.Plan.FirstBoot.UserData, "hunter2") {
 		t.Errorf("got plan %+v and refusal %q, want a plan without the user data", preview.Plan, refusal)
 	}
+}
+
+func TestAMachineWhoseInstallerFailedIsReinstalledFromItsPreset(t *testing.T) {
+	r := newReviewRack(t)
+	kernel := fleet.ProfileFile{Name: "linux", Digest: strings.Repeat("c", 64), SizeBytes: 1}
+	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Kernel: &kernel, Erases: true, Args: "{{disk}} {{up}}"}})
+	r.ask("PUT /presets/esx", `{"profile":"ks"}`, 200)
+	mac, spec := reviewReport(0, "").MAC, fleet.SpecOf(fleet.Settings{Profile: "ks"})
+	spec.Preset = "esx"
+	r.propose(fleet.CreateTask{ID: "t1", TargetMAC: mac, PhoneToken: "token", Spec: spec})
+	r.ask("POST /machines/m0/boot", r.bootApproval(), 200)
+	r.propose(reviewReport(0, "first"))
+	r.propose(fleet.TakeBoot{MAC: mac, ID: "t1/1"})
+	r.propose(reviewReport(0, "second"))
+
+	row := r.reviewOfMany("POST /batches/plan", `{"machines":["m0"],"reinstall":true}`).row
+	if row.PlanHash == "" || row.Profile != "ks" {
+		t.Errorf("got row %+v, want a plan for the profile", row)
+	}
+	r.node.Cluster.View(func(st *fleet.State) {
+		if view.InstallPlan(st, st.Machine("m0")) == nil {
+			t.Error("the plan of the failed task is taken for deleted")
+		}
+	})
 }

@@ -65,9 +65,10 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	}
 	image := imageOfPreset(st, preset)
 	installed := was.Settings
-	installed.Profile = m.Installed.Profile
+	in := cmp.Or(m.Installed, &fleet.Installed{Profile: was.Profile}) // an installer's OS may not have reported
+	installed.Profile = in.Profile
 	if installed.Profile == "" {
-		installed.Image = m.Installed.Image
+		installed.Image = in.Image
 	}
 	wanted := st.ReinstallSettings(&m)
 	switch {
@@ -80,7 +81,7 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	if !isKnown {
 		wanted = fleet.Settings{Image: wanted.Image, Profile: wanted.Profile}
 	}
-	if wanted.Disk == "" || wanted.Disk == m.Installed.Disk.String() { // then the disk that it has will do
+	if wanted.Disk == "" || wanted.Disk == in.Disk.String() { // then the disk that it has will do
 		wanted.Disk = installed.Disk
 	}
 	// These say how an install goes, not what it leaves.

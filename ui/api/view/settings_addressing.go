@@ -61,12 +61,14 @@ func withParts(text string, parts []string) string {
 
 // InstallPlan returns the plan that installed the machine's OS, or nil if its task was deleted.
 func InstallPlan(st *fleet.State, m *fleet.Machine) *wire.Plan {
-	var t *fleet.Task
+	t := st.Task(m.TaskID) // the latest one, if its installer has failed or was cancelled
 	switch {
 	case m.Installed != nil:
 		t = st.Task(m.Installed.TaskID)
-	case m.LastBoot != nil: // an installer's OS has not reported
+	case m.LastBoot != nil && m.LastBoot.TaskID != "": // an installer's OS has not reported
 		t = st.Task(m.LastBoot.TaskID)
+	case t != nil && (t.Spec.Profile == "" || t.StartedAt.IsZero()):
+		return nil
 	}
 	if t == nil {
 		return nil
