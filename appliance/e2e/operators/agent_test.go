@@ -91,11 +91,11 @@ func (h *host) poll() {
 	h.contact.Heard(m.ID, h.now())
 	idle := m.Installed != nil || t != nil || time.Since(h.agent.reported) > idleTime
 	switch {
-	case t != nil && t.Open():
-		h.follow(t)
 	case boot.Action == fleet.BootOnce:
 		h.agent.left = time.Now()
 		h.leaveAgent()
+	case t != nil && t.Open():
+		h.follow(t)
 	case boot.Action == fleet.BootAgent && m.NextBoot != nil && m.NextBoot.WantsBoot():
 		h.report()
 	case boot.Action == fleet.BootLocal && idle:
@@ -120,6 +120,10 @@ func (h *host) follow(t *fleet.Task) {
 	}
 	resumes := t.IsErasing() && h.agent.tried != t.ID
 	if t.Status != wire.StatusApproved && !resumes {
+		return
+	}
+	if t.Spec.Profile != "" { // the installer is handed out after a new report
+		h.report()
 		return
 	}
 	h.agent.tried = t.ID

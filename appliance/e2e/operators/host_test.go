@@ -219,17 +219,18 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 		return
 	}
 	// The installer is bound to no disk, so it needs consent to all that it was handed. It uses only the first.
-	handed := slices.Clone(result.(*fleet.Machine).LastBoot.Disks())
+	boot := result.(*fleet.Machine).LastBoot
+	handed := slices.Clone(boot.Disks())
 	for i, planned := range handed {
 		d := h.disk(planned.Serial)
 		if d == nil {
-			h.end(oneTimeBoot)
+			h.end(boot.TaskID)
 			return
 		}
 		handed[i].Contents = d.read()
 	}
 	d := h.disk(handed[0].Serial)
-	h.judgeWrite(erasureOf(handed, installer))
+	h.judgeWrite(erasureOf(handed, installerImage))
 	h.count(profileErased)
 	d.beginInstall(h)
 	h.next(time.Minute, 2*time.Minute, func() {

@@ -32,7 +32,7 @@ func (h *host) letsIn() bool {
 // Nothing of LPMOS runs on the machine between the two, so no change could be noticed.
 func (h *host) isOffToInstaller() bool {
 	return slices.ContainsFunc(h.consents, func(c *consent) bool {
-		return c.lasts() && c.erases.image == installer && h.agent.reported.After(c.at)
+		return c.lasts() && c.erases.image == installerImage && h.agent.reported.After(c.at)
 	})
 }
 

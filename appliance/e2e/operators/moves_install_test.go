@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -27,7 +28,9 @@ func (w *world) review(p person, machineID string, start *types.Start, disks []w
 	if p.script {
 		s.start = nil
 	}
-	if p.script && len(disks) > 0 { // it reads one disk, and takes every plan for an install
+	// A script reads one disk, and takes every plan for an install. For an installer, it answers for all disks,
+	// since confirm names each with data.
+	if p.script && len(disks) > 0 && image != installerImage {
 		disks = []wire.PlanDisk{{DiskID: disks[0].DiskID, Contents: disks[0].Contents}}
 	}
 	s.erases = erasureOf(disks, image)
@@ -154,7 +157,7 @@ func (w *world) decide(p person, task string, approved, restart bool) {
 	if !w.read(p, fmt.Sprintf("GET /tasks/%s?restart=%t", task, restart), nil, &t) || !slices.Contains(t.Actions, "approve") {
 		return
 	}
-	s := w.review(p, t.MachineID, t.Start, disksOf(t.Plan), image)
+	s := w.review(p, t.MachineID, t.Start, disksOf(t.Plan), cmp.Or(t.Image, image))
 	s.resets = t.Plan != nil && resets(t.Plan.Notes...)
 	decision := types.Decision{Approved: approved, PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
 		Restart: restart, ShownPower: s.sentBack(p)}
@@ -184,7 +187,7 @@ func (w *world) tick(p person, review types.Review, restart bool) (types.BatchAp
 			disks = disksOfRow(row)
 			approval.Confirm += max(p.counts(disks), 1)
 		}
-		s := w.review(p, row.MachineID, row.Start, disks, image)
+		s := w.review(p, row.MachineID, row.Start, disks, cmp.Or(row.Image, image))
 		s.resets = resets(row.FastBootText)
 		w.hostOf[row.MachineID].judgeBlankDisks(row)
 		s.replaces = row.Replaces
@@ -312,13 +315,17 @@ func (w *world) bootOnce() {
 	if preview.Start != nil && preview.Start.How == types.StartRestart && !request.Restart {
 		preview.Start.How = types.StartByHand // the preview assumes a restart
 	}
-	s := w.review(p, m.ID, preview.Start, disksOf(preview.Plan), installer)
-	// A boot asks for no number of disks. Even a script answers for all of them, since confirm names each with data.
-	s.erases = erasureOf(disksOf(preview.Plan), installer)
+	s := w.review(p, m.ID, preview.Start, disksOf(preview.Plan), installerImage)
 	request.PlanHash, request.ConfirmSerial, request.ShownPower = preview.PlanHash, preview.Confirm, s.sentBack(p)
 	w.click(func() {
-		if w.send(p, "POST /machines/"+m.ID+"/boot", request, nil) {
-			w.hostOf[m.ID].allow(s.consent(p, oneTimeBoot, request.Restart))
+		var after types.Machine
+		if !w.send(p, "POST /machines/"+m.ID+"/boot", request, &after) {
+			return
 		}
+		subject := oneTimeBoot
+		if request.Profile == installer {
+			subject = after.TaskID
+		}
+		w.hostOf[m.ID].allow(s.consent(p, subject, request.Restart))
 	})
 }

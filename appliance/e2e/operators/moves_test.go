@@ -126,7 +126,10 @@ func (w *world) cancel() {
 	}
 	request, subject := "POST /tasks/"+m.TaskID+"/cancel", m.TaskID
 	if m.NextBoot != nil {
-		request, subject = "DELETE /machines/"+m.ID+"/boot", oneTimeBoot
+		request = "DELETE /machines/" + m.ID + "/boot"
+		if m.NextBoot.Profile != installer {
+			subject = oneTimeBoot
+		}
 	}
 	w.click(func() {
 		if w.send(p, request, nil, nil) {

@@ -26,7 +26,9 @@ import (
 const (
 	image     = "debian-12"
 	installer = "installer" // a profile that erases
-	clock     = "15:04:05.0"
+	// installerImage is what reviews show as the image of its task.
+	installerImage = "profile " + installer
+	clock          = "15:04:05.0"
 )
 
 // world is one sequence: a cluster, a few machines, and the people who use them.
