@@ -90,9 +90,9 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 	return table
 }
 
-// fullCheckup is the checkup of a single machine, or nil if it has never reported.
+// fullCheckup is the checkup of a single machine, or nil if it has never reported and its BMC knows of no fault.
 func (s *Server) fullCheckup(m *fleet.Machine) *types.Checkup {
-	if m.Inventory == nil {
+	if m.Inventory == nil && len(m.Faults()) == 0 {
 		return nil
 	}
 	c := checkupOf(m, s.recentDifferences()[m.ID], s.expectations().unmetBy(m, s.latestTask(m)), s.cfg.Now())

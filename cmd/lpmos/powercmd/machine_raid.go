@@ -106,6 +106,7 @@ func showVolumes(w io.Writer, r types.RAID, c hwraid.Controller) {
 		}
 		cli.Row(w, v.ID, cli.JoinWords("RAID", v.Level), sizeCell(v.SizeBytes), healthCell(v.Health), strings.Join(members, ", "), disk)
 	}
+	printLine(w, "")
 }
 
 func showDrives(w io.Writer, r types.RAID, c hwraid.Controller) {
