@@ -33,6 +33,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/consensus/peernet"
@@ -406,6 +407,29 @@ func recordData(t *testing.T, out, version string) {
 		Route: &fleet.BMCRoute{NodeID: id.Node, NodeName: "n1", Region: "east", Network: bmcs, Subnet: bmcs, Bound: true, Legacy: true, ByScan: true, ForRegion: "east"}})
 	step(33, 0, &fleet.PowerProblem{Kind: fleet.ProblemIdentity, Text: "another machine answers", Seen: "ser97", Identity: filled[*fleet.BMCIdentity]()})
 	do(fleet.PutBMC{MachineID: "m33", Pin: new("ser97")}, fleet.PutBMC{MachineID: "m33", Address: new("198.51.100.133")})
+	for i := 91; i <= 92; i++ { // each gets a BMC job
+		do(report(i, "a"), fleet.PutBMC{MachineID: fmt.Sprint("m", i), Address: new(fmt.Sprint("198.51.100.", i))})
+		do(fleet.NotePower{MachineID: machine(i).ID, Seq: machine(i).Power.Seq, Term: state().Leader().Term, Step: fleet.PowerDone,
+			Reading: fleet.PowerReading{State: fleet.PowerOn, Verified: true}})
+	}
+	do(fleet.NoteBIOSChange{MachineID: "m91", JobID: "j91", Power: fleet.ChangeRestart,
+		Job: &fleet.BIOSJob{Timeout: time.Hour, Items: []fleet.BIOSItem{{Name: "Pxe", Old: "Off", New: "On", State: "pending", OneTime: true}}}},
+		fleet.NoteBMCJob{MachineID: "m91", JobID: "j91", From: fleet.JobStaged, To: fleet.JobBooting, PowerAction: fleet.PowerCycle})
+	drive := hwraid.Drive{ID: "0", Bay: "bay 0", Serial: "D0", Model: "SSD", SizeBytes: 1e12, Media: "ssd", Protocol: "sata", Health: hwraid.Failing, Use: hwraid.Member}
+	volume := hwraid.Volume{ID: "239", Name: "os", Level: "1", SizeBytes: 1e12, Health: hwraid.Degraded, Drives: []string{"0"}, WWN: "600508b1"}
+	controller := hwraid.Controller{ID: "c0", Model: "MR416", Location: "slot 1", Firmware: "52", Health: hwraid.OK, Levels: []string{"1"},
+		Volumes: []hwraid.Volume{volume}, Drives: []hwraid.Drive{drive}}
+	do(fleet.NoteRAID{MachineID: "m92", Source: machine(92).RAIDSource(), Storage: hwraid.Storage{Controllers: []hwraid.Controller{controller}},
+		Lost: []hwraid.LostDrive{{Controller: "c0", ID: "1", Volume: "239", Bay: "bay 1", Serial: "D1"}}})
+	deletion := fleet.RAIDPlan{JobID: "j92", Replaced: []wire.DiskID{{WWN: "0x600508b1", SizeBytes: 1e12}},
+		Change: hwraid.Change{Action: hwraid.Delete, Controller: "c0", Level: "1", Volume: "239", WWN: volume.WWN, Drives: controller.Drives},
+		Drives: []wire.PlanDisk{{DiskID: wire.DiskID{Serial: "D0", SizeBytes: 1e12}, Emptied: true}}}
+	deletion.MachineID = "m92"
+	deletion.BatchPlan = fleet.BatchPlan{MachineID: "m92", PlanHash: deletion.Consent().PlanHash, HasData: true, Disks: 1, Power: fleet.ChangeNone}
+	do(fleet.ApproveRAID{Plans: []fleet.RAIDPlan{deletion}, Confirm: 1},
+		fleet.NoteBMCJob{MachineID: "m92", JobID: "j92", From: fleet.JobApproved, To: fleet.JobStaged, BootID: machine(92).BootID},
+		fleet.NoteBMCJob{MachineID: "m92", JobID: "j92", From: fleet.JobStaged, To: fleet.JobStaged, BMCTask: "/redfish/v1/TaskService/Tasks/1", Problem: "slow"},
+		fleet.CancelBMCJob{MachineID: "m92"})
 	noSeed := create("t26", 26)
 	noSeed.Spec.Image, noSeed.Restart = "full-1", true
 	do(noSeed)
