@@ -44,6 +44,7 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	}
 	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c, m.Accepted)}
 	c.Cells.Findings = append(c.Cells.Findings, checkup.RevokedBootloaders(m)...)
+	c.Cells.Findings = append(c.Cells.Findings, checkup.HiddenDisks(m)...)
 	if checkup.HasUnfinishedTest(m, now) {
 		c.Cells.Findings = append(c.Cells.Findings, "the last test did not finish: the machine may have hung, rebooted or lost power; test it again")
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // Verdict is a grade with the reason why it is not good.
@@ -158,7 +160,8 @@ func Cables(m *fleet.Machine) (cables []Cable) {
 	return cables
 }
 
-// Health is bad if anything is, and good if the memory and every disk are known to be.
+// Health is bad if anything is, and good if the memory and every disk are known to be. Disks that a
+// controller hides are not known.
 func Health(m *fleet.Machine) wire.Grade {
 	untold := func(d *wire.Disk) bool { return checkDisk(m, d, nil).Grade != wire.GradeGood }
 	switch {
@@ -166,8 +169,27 @@ func Health(m *fleet.Machine) wire.Grade {
 		return wire.GradeBad
 	case m.Inventory == nil || Memory(m).Grade != wire.GradeGood || slices.ContainsFunc(fixedDisks(m.Inventory), untold):
 		return wire.GradeUnknown
+	case planner.MayHideDisks(m.Inventory):
+		return wire.GradeUnknown
 	}
 	return wire.GradeGood
+}
+
+// HiddenDisks says why some disks could not be checked, and what to do.
+func HiddenDisks(m *fleet.Machine) (sentences []string) {
+	if m.Inventory == nil {
+		return nil
+	}
+	for _, f := range planner.HiddenDisks(m.Inventory) {
+		sentences = append(sentences, finding.Text(*f))
+	}
+	for _, device := range m.Inventory.WithoutDriver() {
+		if device.Storage() {
+			sentences = append(sentences, "the agent has no driver for "+device.Name()+", so its disks are not listed; "+
+				"add the driver to the boot image")
+		}
+	}
+	return sentences
 }
 
 // Speed is a link's speed in words.

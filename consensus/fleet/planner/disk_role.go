@@ -105,6 +105,9 @@ func MayHoldOS(m *planning.Machine) bool {
 	})
 }
 
+// HiddenDisks explains each controller that shows no disks, or hides some.
+func HiddenDisks(inv *wire.Inventory) []*wire.Finding { return hidingControllers(inv) }
+
 // MayHideDisks reports whether a controller may have disks that are missing from the inventory.
 func MayHideDisks(inv *wire.Inventory) bool {
 	return len(hidingControllers(inv)) > 0 || slices.ContainsFunc(inv.WithoutDriver(), wire.PCIDevice.Storage)
