@@ -294,6 +294,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency, Networks: n.networksForAPI(),
 			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			BIOS:        &bios.Service{Cluster: state, Connect: n.power.WithBIOS, Pause: 2 * time.Second, NewID: newTaskID},
+			Firmware:    bios.FirmwareService{Inventory: n.power.FirmwareInventory},
 			RAIDPlanner: raid.Reviewer{View: state.View, Connect: n.power.WithSession},
 			Catalog:     catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings:   boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,

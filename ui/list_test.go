@@ -42,7 +42,7 @@ func lookAtList(t *testing.T, url string) func(types ...string) listed {
 	if !strings.Contains(res.Header.Get("Sec-WebSocket-Extensions"), "permessage-deflate") {
 		t.Error("the list is not compressed")
 	}
-	conn.SetReadLimit(150_000)
+	conn.SetReadLimit(155_000)
 	return func(types ...string) listed {
 		t.Helper()
 		for {

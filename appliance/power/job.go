@@ -163,6 +163,7 @@ func (j *job) look(ctx context.Context) error {
 		j.record(ctx, err)
 	}
 	if err == nil && j.leads != 0 {
+		j.recordFirmwareVersions(ctx)
 		j.cleanDrive(ctx)
 		j.pollStorage(ctx)
 	}

@@ -85,7 +85,7 @@ func (c *Controller) ReadStorage(ctx context.Context, m *fleet.Machine) error {
 
 var (
 	errStorageYielded = errors.New("a power request is in progress; try again when it has finished")
-	errStorageSlow    = errors.New("the BMC took more than 5 minutes to list the drives; restarting the BMC often helps")
+	errStorageSlow    = errors.New("the BMC took more than 5 minutes to answer; restarting the BMC often helps")
 )
 
 // readStorage reads and records the drives in the open session, and gives up as soon as a power request needs the BMC.

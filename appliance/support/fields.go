@@ -42,7 +42,7 @@ var fields = map[string]string{
 	"machines": `actions address addresses/* agent_ip assigned/* contact_at disk dns first_seen gateway held reason ids macs serial uuid
 		installed came_up first_boot result failed_modules hostname ip image task_id path wwn every_boot last_boot next_boot profile erases expires waits lost name not_booted
 		phase phase_text power checked_at critical doing driver kind problem state unverified protected question region_id reported_at rival
-		boot_mac summary cores cpu disks disk_count external contents_text model size_bytes firmware memory_bytes nics product threads vendor
+		boot_mac summary cores cpu disks disk_count external contents_text model size_bytes firmware bios_version bmc_version memory_bytes nics product threads vendor
 		bmc_job stage open applied
 		planned mirror second by_system partition data kept parts raid volumes filesystem
 		encrypted fast_boot_text hung_model troubles trust_tier erased method runs_nothing storage arrays members absent stopped level faults unfinished unseen_since` + stallFields,

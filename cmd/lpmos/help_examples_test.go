@@ -14,6 +14,7 @@ import (
 // readOnlyCommands change nothing and write no file, as do all that are called list, show, status or
 // watch. Every other command counts as one that changes something: a new one needs an example or a place here.
 var readOnlyCommands = []string{
+	"lpmos machine firmware",
 	"lpmos audit kinds", "lpmos config reference", "lpmos node certificates", "lpmos version", "lpmos whoami",
 	"lpmos completion bash", "lpmos completion fish", "lpmos completion powershell", "lpmos completion zsh",
 }

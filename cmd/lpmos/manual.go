@@ -34,6 +34,7 @@ var commandPages = map[string]string{
 	"lpmos machine reassign":     "docs/pools.md",
 	"lpmos machine extend":       "docs/pools.md",
 	"lpmos machine return":       "docs/pools.md",
+	"lpmos machine firmware":     "docs/firmware-versions.md",
 	"lpmos machine bios":         "docs/bios.md",
 	"lpmos machine raid":         "docs/hardware-raid.md",
 	"lpmos machine history":      "docs/checks.md#what-changed-in-a-machine",

@@ -13,7 +13,7 @@ import (
 // serveBIOSRack serves the BMCs of SRV-1 to SRV-6, with PXE off, from 127.0.9.1 on. SRV-7, at 127.0.9.9, is a Dell
 // that has PXE pending without a job, and whose jobs hang.
 func serveBIOSRack(ts *testscript.TestScript, _ bool, _ []string) {
-	for i, server := range [][]string{{bmcsim.Dell}, {bmcsim.Dell}, {bmcsim.HPE}, {bmcsim.HPE, "bios-ignores"},
+	for i, server := range [][]string{{bmcsim.Dell}, {bmcsim.Dell}, {bmcsim.HPE}, {bmcsim.HPE, "bios-ignores", "old-firmware"},
 		{bmcsim.Supermicro, "bios-no-licence"}, {"", "no-redfish"}, {bmcsim.Dell, "bios-job-hangs"}} {
 		b := bmcsim.New(bmcsim.Config{Host: &bmcsim.IdleHost{}, User: "root", Password: "calvin", Serial: fmt.Sprint("SRV-", i+1),
 			Vendor: server[0], Model: "R1-" + server[0], PXEOff: true, PXEPending: i == 6})

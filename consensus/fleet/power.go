@@ -51,6 +51,15 @@ type Power struct {
 
 	// Route says from where the BMC has answered. It is nil below LevelHosts.
 	Route *BMCRoute `json:"route,omitempty"`
+
+	// Versions is empty below LevelHistory.
+	Versions FirmwareVersions `json:"versions,omitzero"`
+}
+
+// FirmwareVersions are the versions that a Redfish BMC last reported.
+type FirmwareVersions struct {
+	BIOS string `json:"bios,omitempty"`
+	BMC  string `json:"bmc,omitempty"`
 }
 
 // PowerReading is what a BMC has answered.

@@ -39,6 +39,8 @@ type (
 		BootEntries *NetbootEntries `json:",omitempty"` // with PowerStart
 		// Unwatched says that no node would have noticed a power cut since the last reading. It needs LevelDefaults.
 		Unwatched bool `json:",omitempty"`
+		// Versions is set if they have changed. It needs LevelHistory.
+		Versions *FirmwareVersions `json:",omitempty"`
 	}
 
 	// OpenConsole records in the audit that a person has opened a machine's console.

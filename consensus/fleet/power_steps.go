@@ -28,6 +28,9 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	}
 	p.takeReading(b.Reading)
 	p.Identity = cmp.Or(b.Identity, p.Identity)
+	if s.level >= LevelHistory && b.Versions != nil {
+		p.Versions = *b.Versions
+	}
 	p.CheckedAt = c.At
 	s.setRoute(m, b.Route)
 	if m.IsOff() && m.RunsAgent() {

@@ -86,14 +86,23 @@ func (s *Server) confirmBIOSPower(m *fleet.Machine, shown *types.ShownPower) err
 }
 
 func (s *Server) compareBIOS(ctx context.Context, in *struct{ Body types.Selection }) (*struct{ Body types.BIOSComparison }, error) {
-	machines, err := s.selected(in.Body)
+	return s.compareMachines(ctx, s.cfg.BIOS, in.Body)
+}
+
+// comparer reads machines' BMCs, and lists what differs within each model.
+type comparer interface {
+	Compare(ctx context.Context, machines []*fleet.Machine) types.BIOSComparison
+}
+
+func (s *Server) compareMachines(ctx context.Context, service comparer, selection types.Selection) (*struct{ Body types.BIOSComparison }, error) {
+	machines, err := s.selected(selection)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(machines) > maxBIOSCompared:
 		return nil, fieldProblem("select", fmt.Sprintf("%d machines are selected; compare at most %d at a time", len(machines), maxBIOSCompared))
-	case s.cfg.BIOS == nil:
+	case service == nil:
 		return nil, errNoBIOSService()
 	}
-	return &struct{ Body types.BIOSComparison }{s.cfg.BIOS.Compare(ctx, machines)}, nil
+	return &struct{ Body types.BIOSComparison }{service.Compare(ctx, machines)}, nil
 }

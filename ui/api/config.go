@@ -128,7 +128,7 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, BIOS, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, BIOS, Firmware, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
 type Config struct {
 	// Services returns the state of the node's services. It may be nil.
 	Services func() []service.Report
@@ -153,6 +153,7 @@ type Config struct {
 	BMCs        BMCs
 	Discoverer  Discoverer
 	BIOS        BIOSService
+	Firmware    FirmwareService
 	RAIDPlanner RAIDPlanner
 	Recorder    Recorder
 	Doors       Doors

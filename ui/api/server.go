@@ -80,6 +80,7 @@ func New(cfg Config) (*Server, error) {
 	s.biosRoutes()
 	s.raidRoutes()
 	s.raidChangeRoutes()
+	s.firmwareRoutes()
 	s.discoveryRoutes()
 	s.hostListRoutes()
 	s.siteRoutes()

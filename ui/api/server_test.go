@@ -131,6 +131,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/bmc-discoveries":                     "POST",
 		"/api/v1/raid-readings":                       "POST",
 		"/api/v1/machines/m-99/raid":                  "GET HEAD",
+		"/api/v1/firmware-comparisons":                "POST",
+		"/api/v1/machines/m-99/firmware":              "GET HEAD",
 		"/api/v1/bios-comparisons":                    "POST",
 		"/api/v1/machines/m-99/bios":                  "GET HEAD POST",
 		"/api/v1/bmc-discoveries/none":                "GET HEAD DELETE",

@@ -12,6 +12,7 @@ type Machine struct {
 	MACs                      []string // as 52:54:00:12:34:56
 	Addresses                 []string // without prefix length
 	Vendor, Product, Firmware string
+	BIOSVersion, BMCVersion   string
 	Disks                     []string // serials and models
 	WWNs                      []string
 	Image, Task, Batch        string
@@ -82,6 +83,8 @@ var hardwareFields = []field{
 	{name: "holder", noLabel: true, whole: true, values: func(m *Machine) []string { return []string{m.Holder} }},
 	{name: "holdertype", noLabel: true, whole: true, choices: []string{"user", "group"},
 		values: func(m *Machine) []string { return []string{m.HolderType} }},
+	{name: "biosversion", noLabel: true, values: func(m *Machine) []string { return []string{m.BIOSVersion} }},
+	{name: "bmcversion", noLabel: true, values: func(m *Machine) []string { return []string{m.BMCVersion} }},
 }
 
 var allFields = slices.Concat(fields, hardwareFields)

@@ -325,6 +325,7 @@ func recordData(t *testing.T, out, version string) {
 	step := func(i int, step fleet.PowerStep, problem *fleet.PowerProblem) {
 		do(fleet.NotePower{MachineID: machine(i).ID, Seq: machine(i).Power.Seq, Term: state().Leader().Term, Step: step, Problem: problem,
 			BootEntries: &fleet.NetbootEntries{Names: []string{"PXE"}},
+			Versions:    &fleet.FirmwareVersions{BIOS: "1.8.2", BMC: "6.00.30.00"},
 			Reading:     fleet.PowerReading{State: fleet.PowerOn, Protocol: "redfish", Pin: strings.Repeat("ab", 32), Verified: true, Critical: i == 25}})
 	}
 	withBMC := func(r fleet.ReportMachine, i int) {

@@ -179,6 +179,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		if o.AddBMC != nil {
 			inv := m.hw.inv
 			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}
+			config.BIOSVersion = inv.Firmware.Version
 			config.Model = inv.System.Product
 			config.OnPOST = func(pxe bool, delay time.Duration) {
 				m.pxeOff.Store(!pxe)

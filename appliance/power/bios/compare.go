@@ -15,12 +15,18 @@ const parallelReads = 32
 
 // Compare lists what differs within each model. Secrets are compared only by whether they are set.
 func (s *Service) Compare(ctx context.Context, machines []*fleet.Machine) types.BIOSComparison {
+	return compare(machines, func(m *fleet.Machine) (types.BIOS, error) {
+		return s.Read(ctx, m, false) // the registry marks passwords
+	})
+}
+
+func compare(machines []*fleet.Machine, read func(*fleet.Machine) (types.BIOS, error)) types.BIOSComparison {
 	settings, failures := make([]types.BIOS, len(machines)), make([]error, len(machines))
 	var group errgroup.Group
 	group.SetLimit(parallelReads)
 	for i, m := range machines {
 		group.Go(func() error {
-			settings[i], failures[i] = s.Read(ctx, m, false) // the registry marks passwords
+			settings[i], failures[i] = read(m)
 			return nil
 		})
 	}

@@ -69,6 +69,8 @@ type Status struct {
 	SharedSerial bool
 	Model        string
 	Health       string // as Redfish has it: OK, Warning or Critical
+	BIOSVersion  string
+	manager      string // the link to the BMC's own resource
 
 	Stopping bool   // it is on its way down
 	Undone   *Error // why the last action, which the BMC had accepted, has failed after all

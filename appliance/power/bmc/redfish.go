@@ -46,6 +46,8 @@ func (d *redfishDriver) Status(ctx context.Context) (Status, error) {
 		SharedSerial: d.sharedSerial,
 		Model:        system.model(),
 		Health:       system.health(),
+		BIOSVersion:  firmwareVersion(system.BiosVersion),
+		manager:      system.managerPath(),
 		Stopping:     system.PowerState == "PoweringOff",
 		Undone:       undone,
 	}, nil

@@ -34,6 +34,7 @@ type resource struct {
 	Status                  struct{ Health, HealthRollup string }
 	EthernetInterfaces      link
 	SystemType, PowerState  string
+	BiosVersion             string
 	Boot                    struct {
 		bootOverride
 		BootOptions link

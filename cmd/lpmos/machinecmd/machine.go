@@ -60,7 +60,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		machineAdd(node), machineSet(node), machineRename(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		confirm.WithSelect(node, machineForget(node), "forget %s, including labels, IP addresses and BMC passwords"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), powercmd.MachineRAID(node),
-		machineCheck(node))
+		powercmd.MachineFirmware(node), machineCheck(node))
 	cmd.AddCommand(machineCertificate(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(machineRecoveryKey(node), machineSSH(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))

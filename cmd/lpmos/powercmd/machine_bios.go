@@ -161,32 +161,41 @@ func pendingText(value *string) string {
 }
 
 func (o *biosOptions) compare(cmd *cobra.Command, c *client.Client, machines []types.Machine) error {
-	var selection types.Selection
-	for _, m := range machines {
-		selection.Machines = append(selection.Machines, m.ID)
-	}
-	found, err := c.CompareBIOS(cmd.Context(), selection)
+	found, err := c.CompareBIOS(cmd.Context(), selectionOfMachines(machines))
 	if err != nil {
 		return err
 	}
 	for i, model := range found.Models {
 		found.Models[i].Differences = slices.DeleteFunc(model.Differences, func(d types.BIOSDifference) bool { return o.hides(d.Name) })
 	}
-	err = o.node.Print(cmd.OutOrStdout(), found, func(w io.Writer) {
+	return printComparison(cmd, o.node, found, len(machines), biosDifferenceTable)
+}
+
+func selectionOfMachines(machines []types.Machine) (selection types.Selection) {
+	for _, m := range machines {
+		selection.Machines = append(selection.Machines, m.ID)
+	}
+	return selection
+}
+
+type differenceTable func(io.Writer, []types.BIOSDifference)
+
+func printComparison(cmd *cobra.Command, node *cli.Node, found types.BIOSComparison, selected int, table differenceTable) error {
+	err := node.Print(cmd.OutOrStdout(), found, func(w io.Writer) {
 		for _, model := range found.Models {
-			showBIOSDifferences(w, model)
+			showModelDifferences(w, model, table)
 		}
 		for _, failure := range found.Failed {
 			printLine(w, "FAILED: "+failure.Problem)
 		}
 	})
 	if err == nil && len(found.Failed) > 0 {
-		return fmt.Errorf("failed to read %d of %s", len(found.Failed), plain.Count(len(machines), "machine"))
+		return fmt.Errorf("failed to read %d of %s", len(found.Failed), plain.Count(selected, "machine"))
 	}
 	return err
 }
 
-func showBIOSDifferences(w io.Writer, model types.BIOSModel) {
+func showModelDifferences(w io.Writer, model types.BIOSModel, table differenceTable) {
 	title := cmp.Or(model.Model, "unknown model") + ": "
 	switch {
 	case len(model.Machines) == 1:
@@ -195,14 +204,18 @@ func showBIOSDifferences(w io.Writer, model types.BIOSModel) {
 		printLine(w, title+"no differences between "+plain.Count(len(model.Machines), "machine"))
 	default:
 		printLine(w, title+plain.Count(len(model.Machines), "machine"))
-		cli.Header(w, "SETTING", "VALUE", "PENDING", "MACHINES")
-		for _, d := range model.Differences {
-			if d.Missing {
-				d.Value = "(no such setting)"
-			}
-			cli.Row(w, d.Name, d.Value, pendingText(d.Pending), strings.Join(d.Machines, ", "))
-		}
+		table(w, model.Differences)
 		printLine(w, "")
+	}
+}
+
+func biosDifferenceTable(w io.Writer, differences []types.BIOSDifference) {
+	cli.Header(w, "SETTING", "VALUE", "PENDING", "MACHINES")
+	for _, d := range differences {
+		if d.Missing {
+			d.Value = "(no such setting)"
+		}
+		cli.Row(w, d.Name, d.Value, pendingText(d.Pending), strings.Join(d.Machines, ", "))
 	}
 }
 

@@ -110,7 +110,7 @@ type BIOSChange struct {
 	OneTime bool `json:"one_time,omitempty" doc:"The setting is an action, so the firmware does not keep its value"`
 }
 
-// BIOSComparison lists the settings that differ between machines of the same model.
+// BIOSComparison lists the settings or firmware versions that differ between machines of the same model.
 type BIOSComparison struct {
 	Models []BIOSModel   `json:"models"`
 	Failed []BIOSFailure `json:"failed,omitempty" doc:"Machines whose settings could not be read"`

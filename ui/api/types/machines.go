@@ -140,6 +140,8 @@ type Summary struct {
 	DiskCount   int           `json:"disk_count" required:"false" doc:"Number of internal disks, as counted by the disks=N filter"`
 	NICs        int           `json:"nics"`
 	Firmware    string        `json:"firmware" doc:"bios or uefi"`
+	BIOSVersion string        `json:"bios_version,omitempty" doc:"As last reported by a Redfish BMC, or else by the agent"`
+	BMCVersion  string        `json:"bmc_version,omitempty" doc:"As last reported by a Redfish BMC, or else by the agent"`
 }
 
 // DiskSummary is a disk on one line.

@@ -25,6 +25,7 @@ func FilterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		OldImage: m.OldImage != "", Drifted: m.Drift != "", Encrypted: m.Encrypted, Booted: m.Booted,
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
+	f.BIOSVersion, f.BMCVersion = m.Summary.BIOSVersion, m.Summary.BMCVersion
 	f.NeedsYou = len(m.Problems) > 0
 	f.Unseen = f.Unseen || slices.ContainsFunc(m.Problems, func(p types.MachineProblem) bool { return p.Kind == types.ProblemUnreachable })
 	if m.Storage != nil {

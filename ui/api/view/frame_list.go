@@ -83,6 +83,8 @@ type listSummary struct {
 	Vendor      string     `json:"vendor,omitempty"`
 	Product     string     `json:"product,omitempty"`
 	Firmware    string     `json:"firmware,omitempty"`
+	BIOSVersion string     `json:"bios_version,omitempty"`
+	BMCVersion  string     `json:"bmc_version,omitempty"`
 	Cores       int        `json:"cores,omitempty"`
 	Threads     int        `json:"threads,omitempty"`
 	MemoryBytes uint64     `json:"memory_bytes,omitempty"`
@@ -184,6 +186,7 @@ func MachineForList(m types.Machine) *listMachine {
 	out.Booting = m.Booting
 	out.Encrypted = m.Encrypted
 	out.Booted = m.Booted
+	out.Summary.BIOSVersion, out.Summary.BMCVersion = s.BIOSVersion, s.BMCVersion
 	out.Summary.DiskCount = s.DiskCount
 	if m.State != string(m.Phase) {
 		out.State = m.State

@@ -291,13 +291,17 @@ func Image(img *fleet.Image, usedBy int) types.Image {
 }
 
 func (l Presenter) summary(m *fleet.Machine) types.Summary {
-	inv := m.Inventory
+	inv, versions := m.Inventory, m.Power.Versions
 	if inv == nil {
-		return types.Summary{Disks: []types.DiskSummary{}}
+		return types.Summary{Disks: []types.DiskSummary{}, BIOSVersion: versions.BIOS, BMCVersion: versions.BMC}
+	}
+	if inv.BMC != nil {
+		versions.BMC = cmp.Or(versions.BMC, inv.BMC.Firmware)
 	}
 	v := types.Summary{
 		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: cmp.Or(inv.CPU.Model, inv.CPU.Name), Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
 		Sockets: inv.CPU.Sockets, MemoryBytes: inv.Memory.TotalBytes, Firmware: inv.Firmware.Mode,
+		BIOSVersion: cmp.Or(versions.BIOS, inv.Firmware.Version), BMCVersion: versions.BMC,
 		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
 	}
 	for _, d := range inv.Disks {

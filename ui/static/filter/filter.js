@@ -76,6 +76,8 @@ export const hardwareFields = {
   holder: { noLabel: true, whole: true, values: (m) => [m.pool?.state === 'held' ? m.pool.allocation?.holder.name ?? '' : ''] },
   holdertype: { noLabel: true, whole: true, choices: ['user', 'group'],
     values: (m) => m.pool?.state === 'held' ? [m.pool.allocation?.holder.user_id ? 'user' : 'group'] : [''] },
+  biosversion: { noLabel: true, whole: false, values: (m) => [m.summary?.bios_version ?? ''] },
+  bmcversion: { noLabel: true, whole: false, values: (m) => [m.summary?.bmc_version ?? ''] },
 };
 
 /** @type {Scale} */

@@ -60,6 +60,8 @@ const columns = [
   { id: 'hw', title: 'Hardware', width: 164, grow: 3, ...value(hardware) },
   { id: 'model', title: 'Model', below: 'hw', width: 164, classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
   { id: 'gpu', title: 'GPU', width: 164, grow: 2, ...value(gpus) },
+  { id: 'bios', title: 'BIOS version', width: 164, grow: 2, ...value((r) => r.machine?.summary?.bios_version ?? '') },
+  { id: 'bmc', title: 'BMC version', below: 'bios', width: 164, classes: 'soft', ...value((r) => r.machine?.summary?.bmc_version ?? '') },
   { id: 'serial', title: 'Serial', width: 150, grow: 2, classes: 'code', ...value((r) => r.machine?.ids?.serial ?? '') },
   { id: 'mac', title: 'MAC', below: 'serial', width: 130, classes: 'soft code', ...value((r) => r.mac) },
   { id: 'seen', title: 'Last seen', width: 80, classes: 'soft age', live: true, text: lastSeen, order: (r) => String(9e14 - r.silentSince) },

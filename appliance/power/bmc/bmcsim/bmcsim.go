@@ -35,6 +35,7 @@ type Config struct {
 	User, Password string
 	UUID, Serial   string
 	Model          string
+	BIOSVersion    string        // 1.0 if empty
 	MACs           []string      // of the machine's cards; only Redfish lists them
 	Health         string        // OK if empty
 	UEFI           bool          // such a machine ignores an override that asks for a BIOS boot

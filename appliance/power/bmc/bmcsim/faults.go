@@ -82,6 +82,7 @@ func Faults() []Fault {
 		{"system-pulled", "Redfish: lists the machine's system resource but returns 404 for it"},
 		{"gpu-board", "Redfish: lists a GPU board first, which returns 503 while the machine is off"},
 		{"dpu", "Redfish: also lists a DPU"},
+		{"old-firmware", "Redfish: has older firmware in its BIOS, BMC and one power supply"},
 		{"staged-job", "Redfish: has a firmware update staged for the next boot"},
 		{"tasks-fail", "Redfish: returns 503 for the task list"},
 		{"tasks-forbidden", "Redfish: denies the account access to the task list"},

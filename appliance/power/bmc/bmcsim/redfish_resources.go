@@ -21,6 +21,7 @@ func (b *BMC) get(header http.Header, at, query string) answer {
 		return notFound()
 	}
 	b.addVendor(at, body)
+	b.addFirmwareVersions(at, body)
 	b.addMedia(at, body)
 	b.addBIOSLinks(at, body)
 	b.addStorageLinks(at, body)
@@ -157,6 +158,9 @@ func (b *BMC) resource(at string) object {
 	}
 	if body := b.storageResource(at); body != nil {
 		return body
+	}
+	if strings.HasPrefix(at, updateServicePath) {
+		return b.firmwareResource(at)
 	}
 	return b.mediaResource(at)
 }
