@@ -245,3 +245,15 @@ func TestAnInstallerOnAMachineThatBootsItsDiskFirstWithoutABMC(t *testing.T) {
 	r.until(r.taskOf(0).ID, "comes up", cameUp)
 	r.wantStartsOnEach(2)
 }
+
+// Until its OS reports, such a machine has install settings but does not count as installed.
+func TestAReinstallIsShownWhileItsInstallerRuns(t *testing.T) {
+	t.Parallel()
+	r := newInstallerRack(t, oneNode, 1)
+	r.installAll()
+	r.run(r.lpmos("machine", "set", r.simName(0), "--label", "sim=silent"))
+	r.run(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data")...))
+	r.await("the second installer starts", func() bool { return r.starts()[0] == 2 })
+	r.run(r.lpmos("machine", "show", r.simName(0)))
+	r.expect(r.lpmos("task", "show", r.simName(0)), 0, "installing")
+}
