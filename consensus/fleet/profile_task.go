@@ -193,12 +193,20 @@ func installerDisksAreIdentified(s *State, a *candidate) error {
 	approved := s.approvedByIdentity(a, nil)
 	for _, id := range a.machine.UnreadInstallerDisks(a.consent.Plan) {
 		if !approved.has(id) {
-			return refuse(Precondition, "disk %s of machine %s has not been read since profile %s installed it; "+
-				"to erase it whatever it now holds, add --any-contents, or boot the agent first: lpmos machine boot %[2]s agent --restart",
-				id, a.machine.Name, a.machine.Installed.Profile)
+			return a.machine.RefuseUnreadDisk(id, IsFixedLocalDisk(a.machine, id))
 		}
 	}
 	return nil
+}
+
+// RefuseUnreadDisk says how to approve one of the UnreadInstallerDisks, which may be impossible by identity.
+func (m *Machine) RefuseUnreadDisk(id wire.DiskID, isIdentifiable bool) error {
+	fix := "it is not a fixed local disk with a unique serial number or WWN, so"
+	if isIdentifiable {
+		fix = "to erase it whatever it now holds, add --any-contents, or"
+	}
+	return refuse(Precondition, "disk %s of machine %s has not been read since profile %s installed it; "+
+		"%s boot the agent first: lpmos machine boot %[2]s agent --restart", id, m.Name, m.Installed.Profile, fix)
 }
 
 // CheckInstallerUse keeps the holder role from profiles, whose answer files may contain secrets.

@@ -377,9 +377,12 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	}
 	t := old.clone()
 	t.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}
-	if s.writesTalos(t) && b.Hostname == "" {
+	switch {
+	case b.Hostname == "" && s.writesTalos(t):
 		t.log(c.At, "the Talos API responded at "+b.IP)
-	} else {
+	case b.Hostname == "" && s.level >= LevelHistory:
+		t.log(c.At, "the installed OS booted from local disk")
+	default:
 		t.log(c.At, "the installed OS booted from local disk as "+plain.QuoteOrNone(b.Hostname))
 	}
 	s.endUserData(t, b, c)

@@ -36,6 +36,14 @@ func (c *diskCensus) isUnique(id wire.DiskID) bool {
 	return hasOwnSerial || hasOwnWWN
 }
 
+// canApproveByIdentity reports whether the ID can only mean one disk of m.
+func (d *batchDraft) canApproveByIdentity(st *fleet.State, m *fleet.Machine, id wire.DiskID) bool {
+	if d.census == nil {
+		d.census = countDisks(st)
+	}
+	return fleet.IsFixedLocalDisk(m, id) && d.census.isUnique(id)
+}
+
 // isAssignedWWN rejects placeholders such as 0x5000000000000001, and IDs that merely repeat the model and serial number.
 func isAssignedWWN(wwn string) bool {
 	for _, prefix := range []string{"0x", "naa.", "eui.", "uuid."} {
@@ -53,18 +61,20 @@ func (d *batchDraft) anyContentsOffer(row *draftRow) *types.AnyContents {
 	if row.err != nil || !row.task.InAdvance || row.task.Plan == nil {
 		return nil
 	}
-	if d.census == nil {
-		d.census = countDisks(d.state)
-	}
-	offer := &types.AnyContents{Required: len(row.machine.UnreadInstallerDisks(row.task.Plan)) > 0}
+	unread := row.machine.UnreadInstallerDisks(row.task.Plan)
+	offer := &types.AnyContents{Required: len(unread) > 0}
 	var excluded []string
 	for _, disk := range row.task.Plan.Disks() {
-		if fleet.IsFixedLocalDisk(row.machine, disk.DiskID) && d.census.isUnique(disk.DiskID) {
+		if d.canApproveByIdentity(d.state, row.machine, disk.DiskID) {
 			offer.Disks = append(offer.Disks, disk.DiskID)
 		} else {
 			excluded = append(excluded, disk.String())
 		}
 	}
+	// An installer's disks can be approved in no other way. If that took has_data, every reinstall would set it, and
+	// so also confirm the loss of other disks.
+	isOtherDisk := func(id wire.DiskID) bool { return !slices.Contains(unread, id) }
+	offer.OnlyOldOS = replacesOnlyOwnOS(row.machine, row.task, row.task.Plan) && !slices.ContainsFunc(offer.Disks, isOtherDisk)
 	if len(excluded) > 0 {
 		offer.Limit = "the machine must still be approved again if the contents of " + plain.Disks(excluded) +
 			" changed, because only fixed local disks with a unique serial number or WWN can be approved by identity"
@@ -117,11 +127,21 @@ func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) {
 	}
 }
 
-// unreadDiskNotices says in advance that a plain approval would be refused. m may be nil.
-func unreadDiskNotices(m *fleet.Machine, t *fleet.Task) []types.Notice {
-	if m == nil || !t.InAdvance || t.Plan == nil || t.Approval != nil || len(m.UnreadInstallerDisks(t.Plan)) == 0 {
-		return nil
+// checkInstallerDisks says in advance that a plain approval would be refused, or that any approval would be.
+func (d *batchDraft) checkInstallerDisks(st *fleet.State) {
+	for _, row := range d.rows {
+		m, t := row.machine, row.task
+		if row.err != nil || m == nil || !t.InAdvance || t.Plan == nil || t.Approval != nil {
+			continue
+		}
+		unread := m.UnreadInstallerDisks(t.Plan)
+		i := slices.IndexFunc(unread, func(id wire.DiskID) bool { return !d.canApproveByIdentity(st, m, id) })
+		switch {
+		case i >= 0:
+			d.leaveOutOrWarn(row, "Disks must be read first", m.RefuseUnreadDisk(unread[i], false))
+		case len(unread) > 0:
+			text := "profile " + m.Installed.Profile + " left no marker on its disks, so they can only be approved whatever they now hold"
+			row.warnings = append(row.warnings, flagWarning("Disks must be approved with any contents", text, "this requires --any-contents", ""))
+		}
 	}
-	text := "profile " + m.Installed.Profile + " left no marker on its disks, so they can only be approved whatever they now hold"
-	return []types.Notice{flagWarning("Disks must be approved with any contents", text, "this requires --any-contents", "")}
 }

@@ -49,12 +49,17 @@ func replacesOnlyOwnOS(m *fleet.Machine, t *fleet.Task, plan *wire.Plan) bool {
 }
 
 // confirmOwnOS confirms the loss of data for each reviewed plan that needs no confirmation from the user.
-func (d *batchDraft) confirmOwnOS(plans []fleet.BatchPlan) {
+func (d *batchDraft) confirmOwnOS(plans []fleet.BatchPlan, anyContents bool) {
 	confirmed := map[string]bool{} // by plan hash, which also names the machine
 	for _, row := range d.rows {
-		if row.err == nil && replacesOnlyOwnOS(row.machine, row.task, row.task.Plan) {
-			confirmed[row.task.PlanHash] = true
+		if row.err != nil || !replacesOnlyOwnOS(row.machine, row.task, row.task.Plan) {
+			continue
 		}
+		var offer *types.AnyContents
+		if anyContents {
+			offer = d.anyContentsOffer(row)
+		}
+		confirmed[row.task.PlanHash] = !offer.MayExceedOldOS()
 	}
 	for i := range plans {
 		plans[i].HasData = plans[i].HasData || confirmed[plans[i].PlanHash]

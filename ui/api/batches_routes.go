@@ -190,9 +190,8 @@ func (s *Server) rejectBatch(ctx context.Context, in *batchID) (*batchOut, error
 func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.BatchApproval) error {
 	if a.AnyContents {
 		d.approveAnyContents(plans)
-	} else {
-		d.confirmOwnOS(plans)
 	}
+	d.confirmOwnOS(plans, a.AnyContents)
 	restarts, retries := map[string]bool{}, map[string]bool{}
 	for _, row := range d.rows {
 		retries[row.machine.ID] = row.retriesBootloader(d.state)

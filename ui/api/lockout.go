@@ -21,9 +21,9 @@ const lockoutTitle = "You may be locked out"
 
 // knownFailures are the reasons why one install is known to fail. Each one names its fix.
 type knownFailures struct {
-	boot     []string
-	settings string // that would have no effect
-	userData string // may quote the user data
+	boot     []string // the plan's findings, which have their own notices
+	settings string   // that would have no effect
+	userData string   // may quote the user data
 	login    string
 
 	fields []string // the settings that repair them
@@ -67,8 +67,11 @@ func (s *Server) newFailureCheck() failureCheck {
 
 // find checks a plan, which may be nil. files must be the result of withPlan. Call it outside Cluster.View.
 func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailures) {
-	if plan == nil || !plan.Installs() || files.isInstaller {
+	if plan == nil || !plan.Installs() {
 		return f
+	}
+	if files.isInstaller {
+		return installerFailures(plan)
 	}
 	f.boot = finding.Concerns(plan)
 	for _, found := range plan.Findings {
@@ -86,6 +89,16 @@ func (c failureCheck) find(plan *wire.Plan, files firstBootCheck) (f knownFailur
 		f.login = reason
 	}
 	f.fields = f.repairedBy(plan, files)
+	return f
+}
+
+// installerFailures is find for a profile. The planner refuses whatever else is known to fail.
+func installerFailures(plan *wire.Plan) (f knownFailures) {
+	for _, found := range plan.Findings {
+		if found.Kind == "installer_may_lack_login" {
+			f.boot = append(f.boot, finding.Text(found))
+		}
+	}
 	return f
 }
 

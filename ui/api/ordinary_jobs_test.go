@@ -48,11 +48,12 @@ func TestOnlyAReplacedNICIsAWarning(t *testing.T) {
 func TestAnInstallersReviewWarnsOfAnswersWithoutALogin(t *testing.T) {
 	r := newReviewRack(t)
 	for text, warns := range map[string]bool{"rootpw --lock": true, "rootpw secret": false, "machine: {}": false} {
-		r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "os", Kind: fleet.ProfileScript, Script: "#!ipxe\n", Erases: true,
-			Answers: []fleet.AnswerFile{{Name: "a", Text: text}}}})
-		got := r.reviewOfPreview("GET /machines/m0/boot?profile=os", "").text
-		if strings.Contains(got, "no SSH key or password") != warns {
-			t.Errorf("%s: got %s, want a warning: %t", text, got, warns)
+		r.putAnswers(text)
+		row := r.reviewOfPreview("GET /machines/m0/boot?profile=ks", "").row
+		for field, texts := range map[string][]string{"warnings": row.Warnings, "will_fail": row.WillFail} {
+			if strings.Contains(strings.Join(texts, " "), "no SSH key or password") != warns {
+				t.Errorf("%s: got %s %q, want the missing login there: %t", text, field, texts, warns)
+			}
 		}
 	}
 }

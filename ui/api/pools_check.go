@@ -82,6 +82,9 @@ func (s *Server) checkInstallOn(d *batchDraft, req types.AllocationCheck, member
 	if err != nil || req.Partial {
 		return err
 	}
+	if err := refuseProfileInPool(d.settings); err != nil {
+		return err
+	}
 	d.settings.Image, err = s.imageNamed(d.settings.Image)
 	if err != nil {
 		return err

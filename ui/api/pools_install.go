@@ -28,8 +28,8 @@ func (s *Server) unfitFor(install types.AllocationInstall, ids []string) (map[st
 	if err != nil {
 		return nil, err
 	}
-	if d.settings.Profile != "" {
-		return nil, fieldProblem("install", "an allocation cannot install with profile "+d.settings.Profile+"; specify an image")
+	if err := refuseProfileInPool(d.settings); err != nil {
+		return nil, err
 	}
 	names, err := newNamer(d.state, d.settings.Names)
 	if err != nil {
@@ -113,4 +113,11 @@ func (s *Server) installAsReviewed(ctx context.Context, install types.Allocation
 	batch.AllowLockout = install.AllowLockout
 	_, err = s.createBatch(ctx, &struct{ Body types.NewBatch }{batch})
 	return warnings, err
+}
+
+func refuseProfileInPool(set fleet.Settings) error {
+	if set.Profile == "" {
+		return nil
+	}
+	return fieldProblem("install", "an allocation cannot install with profile "+set.Profile+"; specify an image")
 }

@@ -73,6 +73,13 @@ func TestAPoolInstallsNoProfile(t *testing.T) {
 	r := newReviewRack(t)
 	r.ask("PUT /pools/lab", `{"machines":["m0"]}`, 200)
 	r.ask("POST /pools/lab/allocate", `{"purpose":"test","count":1,"install":{"settings":{"profile":"ks"}}}`, 400, "cannot install with profile ks")
+
+	// Terraform's plan and apply.
+	r.ask("PUT /presets/esx", `{"profile":"ks"}`, 200)
+	for _, route := range []string{"POST /pools/lab/check", "POST /pools/lab/allocate"} {
+		r.ask(route, `{"purpose":"test","count":1,"install":{"preset":"esx"}}`, 400, "cannot install with profile ks")
+	}
+	r.ask("POST /pools/lab/check", `{"purpose":"test","count":1,"install":{"preset":"esx","settings":{"image":"tiny"}}}`, 200)
 }
 
 func TestTheBootPreviewWithholdsTheUserDataOfAWaitingTask(t *testing.T) {
@@ -109,4 +116,112 @@ func TestAMachineWhoseInstallerFailedIsReinstalledFromItsPreset(t *testing.T) {
 			t.Error("the plan of the failed task is taken for deleted")
 		}
 	})
+}
+
+func (r reviewRack) putAnswers(text string) {
+	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileScript, Script: "#!ipxe\n", Erases: true,
+		Answers: []fleet.AnswerFile{{Name: "a", Text: text}}}})
+}
+
+// batchOfRow is a request that approves the reviewed plan of m0. fields and planFields end with a comma.
+func batchOfRow(row types.ReviewRow, fields, planFields string) string {
+	return fmt.Sprintf(`{%s"confirm":%d,"plans":[{%s"machine_id":"m0","plan_hash":%q,"disks":%[2]d}]}`,
+		fields, row.Disks, planFields, row.PlanHash)
+}
+
+func TestAnswersWithoutALoginNeedAllowLockout(t *testing.T) {
+	newRack := func(t *testing.T) reviewRack {
+		r := newReviewRack(t)
+		r.putAnswers("rootpw --lock\nignoredisk --only-use={{disk}}")
+		r.ask("PUT /presets/own", `{"profile":"ks"}`, 200)
+		return r
+	}
+	t.Run("batch", func(t *testing.T) {
+		r := newRack(t)
+		row := r.reviewOfMany("POST /batches/plan", `{"machines":["m0"],"preset":"own"}`).row
+		r.ask("POST /batches", batchOfRow(row, `"preset":"own",`, ""), 412, "--allow-lockout", "no SSH key or password")
+		r.ask("POST /batches", batchOfRow(row, `"preset":"own","allow_lockout":true,`, ""), 201)
+	})
+	t.Run("task", func(t *testing.T) {
+		r := newRack(t)
+		r.propose(fleet.CreateTask{ID: "t1", TargetMAC: reviewReport(0, "").MAC, PhoneToken: "token", Spec: fleet.SpecOf(fleet.Settings{Profile: "ks"})})
+		approval := fmt.Sprintf(`"approved":true,"disks":1,"plan_hash":%q`, r.latestTask().PlanHash)
+		r.ask("PUT /tasks/t1/approve", "{"+approval+"}", 409, "--allow-lockout", "no SSH key or password")
+		r.ask("PUT /tasks/t1/approve", "{"+approval+`,"allow_lockout":true}`, 200)
+	})
+	t.Run("the boot route only warns", func(t *testing.T) {
+		r := newRack(t)
+		r.ask("POST /machines/m0/boot", r.bootApproval(), 200)
+	})
+}
+
+// rackAfterInstaller returns a rack whose m0 runs the OS of an installer that had args. change edits its two disks.
+func rackAfterInstaller(t *testing.T, args string, change func([]wire.Disk)) reviewRack {
+	r := newReviewRack(t)
+	kernel := fleet.ProfileFile{Name: "linux", Digest: strings.Repeat("c", 64), SizeBytes: 1}
+	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Kernel: &kernel, Erases: true, Args: args}})
+	report := func(session string) {
+		rep := reviewReport(0, session)
+		change(rep.Inventory.Disks)
+		r.propose(rep)
+	}
+	report("second")
+	mac := reviewReport(0, "").MAC
+	r.propose(fleet.CreateTask{ID: "t1", TargetMAC: mac, PhoneToken: "token", Spec: fleet.SpecOf(fleet.Settings{Profile: "ks", Disk: "smallest"})})
+	task := r.latestTask()
+	r.propose(fleet.DecideTask{TaskID: "t1", Approved: true, PlanHash: task.PlanHash, Disks: len(task.Plan.Disks())})
+	report("third")
+	r.propose(fleet.TakeBoot{MAC: mac, ID: "t1/1"})
+	r.propose(fleet.ReportUp{PhoneToken: "token"})
+	return r
+}
+
+const reinstallInAdvance = `"reinstall":true,"next_boot":true,`
+
+func TestAnyContentsAfterAnInstallerNeedsHasDataOnlyForOtherDisks(t *testing.T) {
+	useSecondDisk := func(disks []wire.Disk) { disks[1].Contents = wire.Contents{Signatures: []string{"xfs"}} }
+	for name, c := range map[string]struct {
+		args         string
+		change       func([]wire.Disk)
+		needsHasData bool
+	}{
+		"only the OS disk":            {"{{disk}} {{up}}", useSecondDisk, false},
+		"a used disk too":             {"{{up}}", useSecondDisk, true},
+		"a disk that may be used too": {"{{up}}", func([]wire.Disk) {}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := rackAfterInstaller(t, c.args, c.change)
+			row := r.reviewOfMany("POST /batches/plan", "{"+reinstallInAdvance+`"machines":["m0"]}`).row
+			if row.AnyContents == nil || !row.AnyContents.Required || row.AnyContents.MayExceedOldOS() != c.needsHasData {
+				t.Fatalf("got any_contents %+v and problem %q, want has_data to be needed: %t", row.AnyContents, row.Problem, c.needsHasData)
+			}
+			fields, planFields := reinstallInAdvance+`"any_contents":true,`, ""
+			if c.needsHasData {
+				r.ask("POST /batches", batchOfRow(row, fields, ""), 412, "has_data")
+				planFields = `"has_data":true,`
+			}
+			r.ask("POST /batches", batchOfRow(row, fields, planFields), 201)
+		})
+	}
+}
+
+func TestAnyContentsIsNotSuggestedForADiskWithoutAnIdentity(t *testing.T) {
+	for name, serial := range map[string]string{"no serial number": "", "the serial number of m1's disk": "SMALL1"} {
+		t.Run(name, func(t *testing.T) {
+			r := rackAfterInstaller(t, "{{disk}} {{up}}", func(disks []wire.Disk) {
+				disks[0].Serial, disks[0].WWN, disks[0].Path = serial, "", "pci-0000:00:1f.2-ata-1"
+			})
+			got := r.reviewOfMany("POST /batches/plan", "{"+reinstallInAdvance+`"machines":["m0"]}`)
+			if !strings.Contains(got.row.Problem, "boot the agent first") || strings.Contains(got.text, "--any-contents") {
+				t.Errorf("got %s, want a refusal that suggests only the agent", got.text)
+			}
+		})
+	}
+}
+
+func TestAReportWithoutAHostnameLogsNoName(t *testing.T) {
+	logs := rackAfterInstaller(t, "{{disk}} {{up}}", func([]wire.Disk) {}).latestTask().Logs
+	if got, want := logs[len(logs)-1].Text, "the installed OS booted from local disk"; got != want {
+		t.Errorf("got log line %q, want %q", got, want)
+	}
 }

@@ -19,6 +19,7 @@ import (
 func (s *Server) checkDraft(d *batchDraft) {
 	d.checkFirstBoots(s.newFailureCheck())
 	d.read(d.checkAddresses)
+	d.read(d.checkInstallerDisks)
 	s.checkHardware(d)
 }
 
@@ -42,7 +43,7 @@ func (s *Server) collectNotices(ctx context.Context, d *batchDraft) {
 			m, t := row.machine, row.task
 			row.isOutdated = row.isOutdated || (t.Approval == nil && predatesRestore(m, restore))
 			row.notices = slices.Concat(replacementNotices(row.replaces), nextBootNotices(m, t), row.warnings,
-				s.firstApprovalNotices(t), unreadDiskNotices(m, t))
+				s.firstApprovalNotices(t))
 			if t.Problem == "" {
 				row.notices = append(row.notices, view.RetryNotices(st, m, t)...)
 			}

@@ -608,6 +608,14 @@ func recordData(t *testing.T, out, version string) {
 	rented.Host = &wire.Host{Relay: "rented:22"}
 	do(fleet.SurveyMachine{NewID: "m86", Hostname: "old-86", RegionID: "dc1", IP: "192.0.2.86", Inventory: rented})
 
+	// An installer that runs as a task.
+	do(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Erases: true, Kernel: file("linux"),
+		Args: "disks={{disk}},{{disk2}} up={{up}}"}}, blank(87))
+	order("t87", 87, fleet.Settings{Profile: "ks", Disk: "A87", AlsoDisks: []string{"B87"}})
+	checked := blank(87)
+	checked.BootID, checked.SessionHash, checked.Claim = "b87", "b87", "b87"
+	do(checked, fleet.TakeBoot{MAC: macN(87), ID: "t87/1"}, fleet.ReportUp{PhoneToken: "up-t87", IP: checked.IP})
+
 	// The rest is in the log only.
 	fine(n.Close())
 	snapshotBytes = 0

@@ -73,7 +73,7 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 		return "no agent has read its disks since an installer wrote them; use --any-contents to include this machine"
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
-	case m.OnlyOldOS && !r.anyContents:
+	case m.OnlyOldOS && !needsEraseData(m, r.anyContents):
 		return ""
 	case m.OnlyOldOS && !r.eraseData:
 		return "--any-contents may erase more than the old OS; use --erase-data to include this machine"
@@ -94,11 +94,16 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 const alsoEraseData = "the install also needs --erase-data, because the disks are not empty"
 
 // needsEraseData reports whether the plan erases data that asking for the install does not imply.
-func needsEraseData(m types.ReviewRow) bool { return m.HasData && !m.OnlyOldOS }
+func needsEraseData(m types.ReviewRow, anyContents bool) bool {
+	if anyContents && m.AnyContents.MayExceedOldOS() {
+		return true
+	}
+	return m.HasData && !m.OnlyOldOS
+}
 
 // lacksEraseData reports whether a refused machine would be left out next for its data.
 func (r *reviewFlags) lacksEraseData(m types.ReviewRow) bool {
-	hasData := (needsEraseData(m) && len(m.Lockout) > 0) || m.Args["has_data"] != ""
+	hasData := (needsEraseData(m, r.anyContents) && len(m.Lockout) > 0) || m.Args["has_data"] != ""
 	return hasData && !r.eraseData
 }
 
@@ -118,7 +123,9 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 			ch.leftOut = append(ch.leftOut, types.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
 			continue
 		}
-		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
+		// Without --erase-data, the node itself decides whether only the old OS is lost.
+		hasData := m.HasData && (r.eraseData || !m.OnlyOldOS)
+		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: hasData,
 			Disks: shownDisks(m), Power: m.Start.Change(), Replaces: new(m.Replaces)})
 		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++

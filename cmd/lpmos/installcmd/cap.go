@@ -53,7 +53,8 @@ func offerBatchesOverCap(node *cli.Node, cmd *cobra.Command, c *client.Client, i
 			continue
 		}
 		words := []string{"lpmos", "batch", "approve", id, "--over-cap"}
-		if review.Erase == "" && (anyContents || slices.ContainsFunc(review.Machines, needsEraseData)) {
+		erasesData := func(m types.ReviewRow) bool { return needsEraseData(m, anyContents) }
+		if review.Erase == "" && slices.ContainsFunc(review.Machines, erasesData) {
 			words = append(words, "--erase-data")
 		}
 		if restart {

@@ -102,7 +102,7 @@ func (p *preparer) provide(req *types.BatchRequest, review types.Review, failure
 }
 
 func (p *preparer) allLackEraseData(rows []types.ReviewRow) bool {
-	needsNoFlag := func(row types.ReviewRow) bool { return !needsEraseData(row) && row.Args["has_data"] == "" }
+	needsNoFlag := func(row types.ReviewRow) bool { return !needsEraseData(row, false) && row.Args["has_data"] == "" }
 	return !p.eraseData && !slices.ContainsFunc(rows, needsNoFlag)
 }
 

@@ -117,9 +117,9 @@ func planInstaller(in planning.Input, spec spec) (wire.Plan, error) {
 	if !slices.Contains(p.Variables, "up") {
 		note(&plan, found("installer_does_not_report", "profile", p.Name))
 	}
-	// A script in such a file may still fetch keys, so this is no refusal.
+	// A script in such a file may still fetch keys, so the API refuses this as a lockout, which users can allow.
 	setsUpAccounts := strings.Contains(p.text, "rootpw") || strings.Contains(p.text, "passwd/") || strings.Contains(p.text, "autoinstall:")
-	if setsUpAccounts && !p.uses("keys") && !answers.HasLogin(p.Templates) {
+	if setsUpAccounts && in.Settings.UserData == "" && !p.uses("keys") && !answers.HasLogin(p.Templates) {
 		warn(&plan, found("installer_may_lack_login", "profile", p.Name))
 	}
 	return plan, p.fixValues(&plan, in)

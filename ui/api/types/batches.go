@@ -118,7 +118,7 @@ type ReviewRow struct {
 	HiddenDisks  bool           `json:"hidden_disks,omitempty" doc:"Whether the machine may have disks that the agent cannot see or read, for example behind a controller without a driver"`
 	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"For a reinstall, the disks to be erased that contain the old OS"`
 	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"For a reinstall, the disks to be erased that contain other data"`
-	OnlyOldOS    bool           `json:"only_old_os,omitempty" doc:"Whether this is a reinstall that erases nothing but the OS that LPMOS installed. Its approval needs has_data only with any_contents"`
+	OnlyOldOS    bool           `json:"only_old_os,omitempty" doc:"Whether this is a reinstall that erases nothing but the OS that LPMOS installed. Its approval needs has_data only with any_contents, unless that also sets only_old_os"`
 	Disks        int            `json:"disks,omitempty" doc:"Number of disks the plan erases"`
 	Used         []UsedDisk     `json:"used,omitempty" doc:"Disks that the install erases and then uses for the OS mirror or as data disks, starting with the disk in the erase field"`
 	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Disks that are erased and left empty"`
@@ -186,7 +186,7 @@ type ApprovedPlan struct {
 	MachineID    string            `json:"machine_id" maxLength:"253"`
 	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"Hostname that the review returned for this machine"`
 	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Plan hash from the review. If omitted, the task is created and must be approved later"`
-	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data, unless the review sets only_old_os and any_contents is not used"`
+	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data, unless the review sets only_old_os. If any_contents is used, the review's any_contents must set only_old_os too"`
 	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"Number of disks that the plan erases, sent as confirmation. Required if the plan has an erasure or storage field"`
 	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action to allow: none, power_on or restart. Defaults to the action that a review would currently show"`
 	Replaces     *string           `json:"replaces,omitempty" maxLength:"64" doc:"For a new batch, the task that the review said would be replaced, or an empty string for none. The machine is skipped if it has another task, or if that task has been approved since. Defaults to the task that a review would currently show"`

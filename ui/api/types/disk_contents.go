@@ -27,7 +27,12 @@ type AnyContents struct {
 	Limit string        `json:"limit,omitempty" doc:"Why changed contents could still have to be approved again"`
 
 	Required bool `json:"required,omitempty" doc:"Whether the approval is refused without any_contents, because no agent has read a disk since an installer wrote it"`
+
+	OnlyOldOS bool `json:"only_old_os,omitempty" doc:"Whether any_contents needs no has_data, because it covers only the disks of the OS that an installer wrote, and the reinstall erases no other data"`
 }
+
+// MayExceedOldOS reports whether an approval by identity has to confirm the loss of data. It accepts a nil receiver.
+func (a *AnyContents) MayExceedOldOS() bool { return a != nil && len(a.Disks) > 0 && !a.OnlyOldOS }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.
 type PlanDisks struct {

@@ -28,7 +28,7 @@ var findingHeadings = func() map[string]heading {
 
 	danger := adder(types.NoticeDanger)
 	danger("New OS will not boot or will have no network", "will_not_come_back")
-	danger("You may be locked out", "lockout")
+	danger("You may be locked out", "lockout", "installer_may_lack_login")
 	danger("New OS will not be encrypted", "loses_encryption", "would_lose_encryption", "profile_loses_encryption")
 	danger("Erases more than the old OS", "erases_other_data", "erases_old_data", "erases_mounts")
 	danger("Data on other disks may be lost", "breaks_volumes", "erases_part_of_storage", "uses_spanning",
