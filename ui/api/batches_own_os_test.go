@@ -31,27 +31,35 @@ func (r batchRack) advance(t *fleet.Task, p wire.Progress) {
 
 func TestOnlyAReinstallOverItsOwnOSNeedsNoConfirmationOfData(t *testing.T) {
 	tiny := fleet.Settings{Image: "tiny", SSHKeys: []string{teamKey}}
+	anyContents := types.BatchApproval{AnyContents: true}
 	for name, c := range map[string]struct {
 		batch    types.NewBatch
 		approved bool
 	}{
 		"a reinstall":       {types.NewBatch{Reinstall: true}, true},
 		"an install":        {types.NewBatch{Settings: tiny}, false},
-		"with any contents": {types.NewBatch{Reinstall: true, BatchApproval: types.BatchApproval{AnyContents: true}}, false},
-		"on another disk":   {types.NewBatch{Reinstall: true, Settings: fleet.Settings{Disk: "DATA"}}, false},
+		"in advance":        {types.NewBatch{Reinstall: true, NextBoot: true}, true},
+		"with any contents": {types.NewBatch{Reinstall: true, NextBoot: true, BatchApproval: anyContents}, false},
+		"with any contents in the agent, where it has no effect": {types.NewBatch{Reinstall: true, BatchApproval: anyContents}, true},
+		"on another disk": {types.NewBatch{Reinstall: true, Settings: fleet.Settings{Disk: "DATA"}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newBatchRack(t, 0)
-			os := wire.Disk{Name: "sda", Serial: "OS", SizeBytes: 1 << 30}
+			os := wire.Disk{Name: "sda", Serial: "OS", WWN: "0x5000c500a0000001", SizeBytes: 1 << 30}
 			data := wire.Disk{Name: "sdb", Serial: "DATA", SizeBytes: 2 << 30, Contents: wire.Contents{Signatures: []string{"xfs"}}}
 			r.reportDisks("first", os, data)
 			task := r.startTask(tiny)
 			r.advance(task, wire.Progress{Stage: wire.StageConfiguring, Percentage: 95})
 			r.propose(fleet.FinishInstall{TaskID: task.ID, Generation: task.Generation, SessionHash: "first"})
 			os.Contents = wire.Contents{Table: "gpt", OS: "Debian 13", Marker: &wire.Marker{MachineID: "m0", TaskID: task.ID}}
+			os.Contents.Partitions = []wire.Partition{{Number: 1, SizeBytes: 1 << 20, Filesystem: "ext4"}}
 			r.reportDisks("second", os, data)
+			if c.batch.NextBoot {
+				r.propose(fleet.LeaveAgent{SessionHash: "second"})
+			}
 
-			request := types.BatchRequest{Selection: types.Selection{Machines: []string{"m0"}}, Reinstall: c.batch.Reinstall, Settings: c.batch.Settings}
+			request := types.BatchRequest{Selection: types.Selection{Machines: []string{"m0"}}, Reinstall: c.batch.Reinstall,
+				NextBoot: c.batch.NextBoot, Settings: c.batch.Settings}
 			approval := r.tick(r.ask("POST /batches/plan", request, 200, `"has_data":true`))
 			approval.Plans[0].HasData = false
 			c.batch.Plans = approval.Plans
