@@ -49,8 +49,8 @@ func TestAnInstallersReviewWarnsOfAnswersWithoutALogin(t *testing.T) {
 	r := newReviewRack(t)
 	for text, warns := range map[string]bool{"rootpw --lock": true, "rootpw secret": false, "machine: {}": false} {
 		r.putAnswers(text)
-		row := r.reviewOfPreview("GET /machines/m0/boot?profile=ks", "").row
-		for field, texts := range map[string][]string{"warnings": row.Warnings, "will_fail": row.WillFail} {
+		got := r.reviewOfPreview("GET /machines/m0/boot?profile=ks", "")
+		for field, texts := range map[string][]string{"warnings": {got.text}, "will_fail": got.row.WillFail} {
 			if strings.Contains(strings.Join(texts, " "), "no SSH key or password") != warns {
 				t.Errorf("%s: got %s %q, want the missing login there: %t", text, field, texts, warns)
 			}

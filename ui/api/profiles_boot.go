@@ -104,6 +104,7 @@ func (s *Server) previewInstaller(ctx context.Context, m *fleet.Machine, d bootD
 	})
 	if err == nil && p.Plan != nil {
 		s.reviewOne(ctx, &batchDraft{rows: []*draftRow{{machine: m, task: t}}}, nil).addTo(&p)
+		p.Warnings = append(p.Warnings, p.WillFail...) // this route has no allow_lockout, so it only warns
 	}
 	return p, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -91,6 +92,10 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showBootStart(w, args[0], p.Start, req.Restart) }); err != nil {
 				return err
 			}
+			warnings := p.Warnings
+			if p.Plan != nil && (a.ShowOnly || !a.Yes) { // the plan is shown with its own warnings
+				warnings = slices.DeleteFunc(slices.Clone(warnings), func(text string) bool { return slices.Contains(p.Plan.Warnings, text) })
+			}
 			if a.ShowOnly {
 				node.OfferCommand(cmd, confirm.Confirmation(p.PlanHash, bootChange(p.Start, req.Restart))...)
 				return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) {
@@ -99,10 +104,10 @@ func machineBoot(node *cli.Node) *cobra.Command {
 						return
 					}
 					confirm.ShowPlan(w, p.Plan, p.PlanDisks, p.PlanHash)
-					installcmd.ShowWarnings(w, p.Warnings)
+					installcmd.ShowWarnings(w, warnings)
 				})
 			}
-			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { installcmd.ShowWarnings(w, p.Warnings) }); err != nil {
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { installcmd.ShowWarnings(w, warnings) }); err != nil {
 				return err
 			}
 			if p.Plan != nil {
