@@ -153,7 +153,11 @@ func furtherDisksAreKnown(_ *State, a *candidate) error {
 	if a.row != nil {
 		given = a.row.Disks
 	}
-	if counted := countedDisks(plan); counted == 0 || given == counted {
+	counted := countedDisks(plan)
+	if a.profile != "" && len(plan.AlsoErase) > 0 {
+		counted = len(plan.Disks())
+	}
+	if counted == 0 || given == counted {
 		return nil
 	}
 	return refuse(Conflict, "the plan for machine %s erases %s, and the approval must confirm that number in the disks field; approve it in the dashboard or with an up-to-date lpmos",

@@ -49,7 +49,7 @@ func (r *rig) takeInstaller(task string) TakeBoot {
 func (r *rig) handOver(b CreateTask) {
 	r.t.Helper()
 	r.must(b)
-	r.must(r.approve(b.ID), report("boot-1", sda(), dataDisk()), LeaveAgent{SessionHash: "s-boot-1"})
+	r.must(r.approveErase(b.ID), report("boot-1", sda(), dataDisk()), LeaveAgent{SessionHash: "s-boot-1"})
 	r.must(r.takeInstaller(b.ID))
 }
 
@@ -272,6 +272,14 @@ func TestAReinstallAfterAnInstallerTakesOnlyItsChosenDiskForTheOS(t *testing.T) 
 		r.wantStatus("t1", wire.StatusApproved)
 		r.must(r.takeInstaller("t1"))
 	}
+}
+
+func TestAnInstallerOnSeveralDisksNeedsTheirNumber(t *testing.T) {
+	t.Parallel()
+	r := newInstallerRig(t, strings.ReplaceAll(boundKickstart, "ignoredisk --only-use={{disk}}", "clearpart --all"))
+	r.must(installerTask("t0"))
+	r.refused(Conflict, r.approve("t0"))
+	r.must(r.approveErase("t0"))
 }
 
 func TestASettingThatCannotReachAnInstallerIsRefused(t *testing.T) {

@@ -149,6 +149,10 @@ func (s *Server) approveInstaller(ctx context.Context, m *fleet.Machine, d bootD
 		return err
 	}
 	decision := fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: ask.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}
+	now, _ := s.previewInstaller(ctx, m, d) // if there is no plan, the rule says why
+	if now.Plan != nil {                    // this route has no field for it, and its callers have always seen every disk
+		decision.Disks = len(now.Plan.Disks())
+	}
 	var cmd fleet.Body
 	switch {
 	case d.waiting == nil:
@@ -160,11 +164,10 @@ func (s *Server) approveInstaller(ctx context.Context, m *fleet.Machine, d bootD
 		cmd = ask
 	default:
 		cmd = fleet.DecideTask{TaskID: d.waiting.ID, Approved: true, Restart: b.Restart, Power: ask.Power, PlanHash: b.PlanHash,
-			Notes: b.Notes, By: ask.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}
+			Notes: b.Notes, By: ask.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: true, Disks: decision.Disks, OverCap: b.OverCap}
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, cmd)
 	if fleet.ErrorCode(err) == fleet.Precondition {
-		now, _ := s.previewInstaller(ctx, m, d) // if there is no plan, the refusal already says why
 		return s.stale(err, b.PlanHash, now.Plan)
 	}
 	return err

@@ -28,9 +28,7 @@ func (w *world) review(p person, machineID string, start *types.Start, disks []w
 	if p.script {
 		s.start = nil
 	}
-	// A script reads one disk, and takes every plan for an install. For an installer, it answers for all disks,
-	// since confirm names each with data.
-	if p.script && len(disks) > 0 && image != installerImage {
+	if p.script && len(disks) > 0 { // it reads one disk, and takes every plan for an install
 		disks = []wire.PlanDisk{{DiskID: disks[0].DiskID, Contents: disks[0].Contents}}
 	}
 	s.erases = erasureOf(disks, image)
@@ -316,6 +314,8 @@ func (w *world) bootOnce() {
 		preview.Start.How = types.StartByHand // the preview assumes a restart
 	}
 	s := w.review(p, m.ID, preview.Start, disksOf(preview.Plan), installerImage)
+	// A boot asks for no number of disks. Even a script answers for all of them, since confirm names each with data.
+	s.erases = erasureOf(disksOf(preview.Plan), installerImage)
 	request.PlanHash, request.ConfirmSerial, request.ShownPower = preview.PlanHash, preview.Confirm, s.sentBack(p)
 	w.click(func() {
 		var after types.Machine

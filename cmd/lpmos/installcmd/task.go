@@ -298,9 +298,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 	return cmd
 }
 
-// approvedDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
+// approvedDisks is the number that the approval of a plan which does more than install on one disk has to give, and else 0.
 func approvedDisks(p *wire.Plan) int {
-	if p.Erasure == nil && p.Storage == nil {
+	if p.Erasure == nil && p.Storage == nil && len(p.AlsoErase) == 0 {
 		return 0
 	}
 	return len(p.Disks())
