@@ -109,6 +109,8 @@ type waits struct {
 	biosJob  time.Duration // for a BIOS job that delays a reboot
 	job      time.Duration // between steps of a BMC job, at most
 	search   time.Duration // between two searches of a network for missing BMCs, at least
+
+	firstStorage time.Duration // from the first contact to the poll that reads the drives
 }
 
 // New returns a controller, which acts once it is Run.
@@ -214,7 +216,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			w.cancel, polls = nil, polls-weight
 			w.cleanedDrive, w.storage, w.watch = j.cleanedDrive, j.storage, j.watch
 			if r := m.Power.Request; r != nil && r.Action == fleet.PowerStatus && j.awaitsFirstStorage() {
-				w.nextPoll = time.Now()
+				w.nextPoll = time.Now().Add(c.waits.firstStorage)
 			}
 		})
 	}

@@ -77,6 +77,7 @@ func newSiteRig(t *testing.T, branchNetwork int) *siteRig {
 	s.leader.waits.scan = 5 * time.Millisecond
 	s.leader.waits.status = 10 * time.Millisecond
 	s.leader.waits.poll = 1000 * time.Hour
+	s.leader.waits.firstStorage = 1000 * time.Hour
 	s.leader.pinAt = nil
 	s.do(fleet.PutBMCNetwork{Network: netip.MustParsePrefix("10.0.0.0/8"), User: new("admin"), Password: new(s.leader.Seal(password))})
 	s.setGap(0)

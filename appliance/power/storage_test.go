@@ -77,7 +77,7 @@ func TestPollsFollowAFailedDrive(t *testing.T) {
 	var spy storageSpy
 	r := newRig(t, 1, func(c *Controller) {
 		spy.watch(c)
-		c.waits.poll = 10 * time.Millisecond
+		c.waits.poll, c.waits.firstStorage = 10*time.Millisecond, 0
 	})
 	h := r.addMirror()
 	r.Until("the first reading", func() bool { return r.machine(h).RAID != nil })
@@ -109,7 +109,9 @@ func TestPollsFollowAFailedDrive(t *testing.T) {
 
 func TestDrivesAreReadAgainAfterTheInterval(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1, func(c *Controller) { c.waits.poll, c.waits.storage = 10*time.Millisecond, 50*time.Millisecond })
+	r := newRig(t, 1, func(c *Controller) {
+		c.waits.poll, c.waits.storage, c.waits.firstStorage = 10*time.Millisecond, 50*time.Millisecond, 0
+	})
 	h := r.addMirror()
 	r.Until("the first reading", func() bool { return r.machine(h).RAID != nil })
 	h.SetDrive(0, bmcsim.Drive{Serial: "NEW", Bytes: 1 << 40})
@@ -123,6 +125,7 @@ func TestAReadingYieldsToAPowerRequest(t *testing.T) {
 	var controllers []*Controller
 	r := newRig(t, 3, func(c *Controller) {
 		spy.watch(c)
+		c.waits.firstStorage = 0
 		controllers = append(controllers, c)
 	})
 	h := r.addMirror()

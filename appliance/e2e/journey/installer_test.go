@@ -44,7 +44,7 @@ func TestInstallersAreRolledOutTwoAtATime(t *testing.T) {
 				t.Fatalf("the refused rollout shut down %d machines", got)
 			}
 
-			r.run(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data", "--wait")...))
+			r.run(r.lpmos(r.rollOutArgs("--any-contents", "--wait")...))
 			r.wantStartsOnEach(2)
 			if got := r.fleet.mostDown(); got != 2 {
 				t.Errorf("at most %d machines were down at once, want 2", got)
@@ -66,7 +66,7 @@ func TestAnInstallerThatNeverReportsStopsARollout(t *testing.T) {
 	r.installAll()
 	const silent = 2
 	r.run(r.lpmos("machine", "set", r.simName(silent), "--label", "sim=silent"))
-	r.expect(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data", "--wait")...), 1,
+	r.expect(r.lpmos(r.rollOutArgs("--any-contents", "--wait")...), 1,
 		r.simName(silent)+": STALLED", "installer-silent", "8 queued")
 
 	if got, want := r.starts(), []int{2, 2, 2, 2, 1, 1, 1, 1, 1, 1, 1, 1}; !slices.Equal(got, want) {
@@ -244,4 +244,16 @@ func TestAnInstallerOnAMachineThatBootsItsDiskFirstWithoutABMC(t *testing.T) {
 	netbootByHand()
 	r.until(r.taskOf(0).ID, "comes up", cameUp)
 	r.wantStartsOnEach(2)
+}
+
+// Until its OS reports, such a machine has install settings but does not count as installed.
+func TestAReinstallIsShownWhileItsInstallerRuns(t *testing.T) {
+	t.Parallel()
+	r := newInstallerRack(t, oneNode, 1)
+	r.installAll()
+	r.run(r.lpmos("machine", "set", r.simName(0), "--label", "sim=silent"))
+	r.run(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data")...))
+	r.await("the second installer starts", func() bool { return r.starts()[0] == 2 })
+	r.run(r.lpmos("machine", "show", r.simName(0)))
+	r.expect(r.lpmos("task", "show", r.simName(0)), 0, "installing")
 }
