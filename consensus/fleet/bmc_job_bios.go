@@ -16,6 +16,8 @@ type NoteBIOSChange struct {
 	JobID string      `json:",omitempty"`
 	Job   *BIOSJob    `json:",omitempty"`
 	Power PowerChange `json:",omitempty"`
+	// Booting says that a POST is already applying the settings, so the Job's timeout starts now.
+	Booting bool `json:",omitempty"`
 }
 
 // BIOSJob is the part of a BMCJob that changes BIOS settings.
@@ -66,7 +68,9 @@ func (b NoteBIOSChange) apply(s *State, c Command) (any, error) {
 	m := *s.machines[b.MachineID]
 	m.BMCJob = &BMCJob{ID: b.JobID, By: plain.Who(c.Actor), At: c.At, Stage: JobStaged, BIOS: new(*b.Job)}
 	m.BMCJob.BIOS.OutOfService = m.OutOfService != ""
-	if b.Power == ChangePowerOn || b.Power == ChangeRestart {
+	if b.Booting {
+		m.BMCJob.Stage, m.BMCJob.Deadline = JobBooting, c.At.Add(b.Job.Timeout)
+	} else if b.Power == ChangePowerOn || b.Power == ChangeRestart {
 		m.BMCJob.Power = &PowerConsent{Change: b.Power, At: c.At}
 		s.recordJob(c, &m, "bmc_job.reboot_allowed", audit.Args{"reboots": b.Power == ChangeRestart})
 	}

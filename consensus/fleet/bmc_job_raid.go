@@ -106,7 +106,7 @@ func (s *State) stepRAIDJob(m *Machine, b NoteBMCJob, c Command) error {
 	}
 	if b.Applied && !j.RAID.Applied {
 		j.RAID.Applied, j.Problem, j.Deadline = true, "", c.At.Add(raidStageTime)
-		m.forgetOSOn(j.RAID.Disks)
+		s.forgetOSOn(m, j.RAID.Disks)
 	}
 	switch {
 	case b.To.isFinal() || j.Interruption != "":
@@ -155,12 +155,15 @@ func (s *State) interruptRAIDJob(m *Machine, why string, c Command) {
 }
 
 // forgetOSOn follows the loss of disks to a RAID change. Nothing was erased, so no certificate is issued.
-func (m *Machine) forgetOSOn(gone []wire.DiskID) {
+func (s *State) forgetOSOn(m *Machine, gone []wire.DiskID) {
 	isGone := func(id wire.DiskID) bool { return slices.Contains(gone, id) }
 	hasLostOS := (m.Installed != nil && isGone(m.Installed.Disk)) || slices.ContainsFunc(m.InstallerDisks, isGone)
 	if hasLostOS {
 		m.Installed, m.KeptSpec, m.LastBoot, m.InstallerDisks = nil, nil, nil, nil
 		m.StorageKey, m.FastBootKey, m.WrittenBy = "", "", ""
+	}
+	if hasLostOS && s.OpenTask(m) == nil {
+		m.TaskID = "" // otherwise its last task would still say that it is installed, and send it to its disk
 	}
 }
 

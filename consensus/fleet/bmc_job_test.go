@@ -171,6 +171,9 @@ func TestADeletedVolumeTakesItsOSAndRaisesNoMissingDisk(t *testing.T) {
 	if m := r.machine("m1"); m.Installed != nil || m.Erased != nil || len(m.MissingDisks) > 0 {
 		t.Errorf("got installed %+v, erased %+v and missing disks %v, want none", m.Installed, m.Erased, m.MissingDisks)
 	}
+	if got := r.machine("m1").TaskID; got != "" {
+		t.Errorf("got the last task %s, want none, because what it installed is gone", got)
+	}
 }
 
 func biosJob(power PowerChange) NoteBIOSChange {

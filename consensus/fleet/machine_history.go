@@ -72,7 +72,7 @@ func (s *State) followHardware(old, m *Machine, partChanges []HardwareChange, c 
 		}
 		isReplaced := false // by a RAID change that was approved for its data
 		if h.Part == PartDisk && h.Is == "" && old.predatesRAIDChange() {
-			m.forgetOSOn([]wire.DiskID{h.Disk})
+			s.forgetOSOn(m, []wire.DiskID{h.Disk})
 			isReplaced = slices.Contains(old.BMCJob.RAID.Disks, h.Disk)
 		}
 		if h.HadData && !isReplaced {

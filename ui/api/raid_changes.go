@@ -83,9 +83,22 @@ func (s *Server) draftRAID(ctx context.Context, machines []*fleet.Machine, spec 
 		if failures[i] != nil && !m.BMCJob.HoldsMachine() {
 			row.err = failures[i]
 		}
+		if isUnderway(m.BMCJob, d.plans[i].Change, d.reviews[i]) {
+			job := view.BMCJob(m)
+			d.reviews[i], row.err = types.RAIDReview{Unchanged: true, BMCJob: job, Text: "already approved: " + job.Subject}, nil
+		}
 		d.rows = append(d.rows, row)
 	}
 	return d, nil
+}
+
+// isUnderway reports whether a request only has to wait for the machine's job, so that a command can be repeated.
+func isUnderway(job *fleet.BMCJob, planned hwraid.Change, review types.RAIDReview) bool {
+	if !job.HoldsMachine() || job.Interruption != "" {
+		return false
+	}
+	isCreated := review.Unchanged && job.RAID.Change.Action == hwraid.Create
+	return isCreated || planned.Hash("") == job.RAID.Change.Hash("")
 }
 
 // draftRAIDRow gives the shared review a task that is never stored, and that empties the drives.

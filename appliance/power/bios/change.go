@@ -94,6 +94,9 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 	if err == nil {
 		err = s.readBack(ctx, editor, f, p)
 	}
+	if len(p.Names(types.BIOSPending)) == 0 && !changesValues(p.BIOSResult) { // a pending value was only taken back
+		p.PowerAction = ""
+	}
 	if hasJobs && ctx.Err() == nil { // otherwise the leader finds out what the BMC has
 		_, _ = s.Cluster.Propose(ctx, p.outcome(err, isRefused)) // likewise
 	}
@@ -127,6 +130,8 @@ func (f firmware) noteOf(p *plan, r types.BIOSRequest) fleet.NoteBIOSChange {
 		note.Power = fleet.ChangePowerOn
 	case fleet.PowerCycle:
 		note.Power = fleet.ChangeRestart
+	default:
+		note.Booting = r.Restart && len(p.values) == 0
 	}
 	for _, c := range p.Changes {
 		if c.State != types.BIOSUnchanged {

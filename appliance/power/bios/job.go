@@ -78,6 +78,11 @@ func (f *Follower) Next(job *fleet.BMCJob, r Reading, now time.Time) fleet.NoteB
 	}
 	isLate := job.IsLate(now)
 	isIgnoredForGood := !f.ignoredSince.IsZero() && (isLate || now.Sub(f.ignoredSince) >= ignoredGrace)
+	for i, state := range note.States {
+		if state == types.BIOSIgnored && !isIgnoredForGood && !isStaging { // a POST may still apply it
+			note.States[i] = types.BIOSPending
+		}
+	}
 	switch {
 	case isStaging && ((ignored != "" && !isBusy) || (pending != "" && r.LacksJob)):
 		return fail("the request was interrupted before the BMC had all of it, so the machine was not rebooted; repeat the command")
@@ -93,11 +98,6 @@ func (f *Follower) Next(job *fleet.BMCJob, r Reading, now time.Time) fleet.NoteB
 		return fail("timed out while " + strings.Trim(pending+", "+ignored, ", ") + " was still pending; check the console and the BMC's job queue")
 	case pending == "" && ignored == "" && !isRunning:
 		note.To = fleet.JobDone
-	}
-	for i, state := range note.States {
-		if state == types.BIOSIgnored { // a POST may still apply it
-			note.States[i] = types.BIOSPending
-		}
 	}
 	return note
 }

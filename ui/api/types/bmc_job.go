@@ -47,6 +47,7 @@ type RAIDReview struct {
 	Text      string         `json:"text" doc:"Such as: create RAID 1 on PERC H755 from bay 0, bay 1"`
 	Unchanged bool           `json:"unchanged,omitempty" doc:"Whether a healthy volume already matches. The row then has no plan_hash"`
 	Change    *hwraid.Change `json:"change,omitempty"`
+	BMCJob    *BMCJob        `json:"bmc_job,omitempty" doc:"The open job that is already making this change. The row then counts as unchanged"`
 }
 
 // RAIDApproval is the body of POST /raid-changes.
