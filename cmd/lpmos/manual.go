@@ -37,6 +37,7 @@ var commandPages = map[string]string{
 	"lpmos machine firmware":     "docs/firmware-versions.md",
 	"lpmos machine bios":         "docs/bios.md",
 	"lpmos machine raid":         "docs/hardware-raid.md",
+	"lpmos machine cancel-job":   "docs/hardware-raid.md#cancel-a-change",
 	"lpmos machine history":      "docs/checks.md#what-changed-in-a-machine",
 	"lpmos batch pause":          "docs/installing.md#rolling-reinstalls",
 	"lpmos batch resume":         "docs/installing.md#rolling-reinstalls",

@@ -54,7 +54,7 @@ func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action strin
 
 // ConfirmRestart is confirmShutdowns for one machine. It returns what the request has to carry.
 func ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
-	shown := shownPower(change)
+	shown := ShownPower(change)
 	return shown, ConfirmThroughBMCs(cmd, c, *shown.Shutdowns, restartAction(machine, change), unverified)
 }
 
@@ -68,7 +68,7 @@ func restartAction(machine string, change fleet.PowerChange) string {
 
 // ConfirmRestart is for an approval. Whoever types a disk's serial has confirmed the restart with it.
 func (a *ApprovalFlags) ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
-	shown, action := shownPower(change), restartAction(machine, change)
+	shown, action := ShownPower(change), restartAction(machine, change)
 	switch {
 	case cmd.Flag("confirm").Changed, a.Yes && unverified:
 		return shown, ConfirmCount(cmd, *shown.Shutdowns, action)
@@ -78,7 +78,8 @@ func (a *ApprovalFlags) ConfirmRestart(cmd *cobra.Command, c *client.Client, mac
 	return shown, nil
 }
 
-func shownPower(change fleet.PowerChange) types.ShownPower {
+// ShownPower is what a request about one machine has to carry, once its change of power is confirmed.
+func ShownPower(change fleet.PowerChange) types.ShownPower {
 	if change == fleet.ChangeRestart {
 		return types.ShownPower{Power: change, Shutdowns: new(1)}
 	}

@@ -60,7 +60,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		machineAdd(node), machineSet(node), machineRename(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		confirm.WithSelect(node, machineForget(node), "forget %s, including labels, IP addresses and BMC passwords"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), powercmd.MachineRAID(node),
-		powercmd.MachineFirmware(node), machineCheck(node))
+		powercmd.MachineCancelJob(node), powercmd.MachineFirmware(node), machineCheck(node))
 	cmd.AddCommand(machineCertificate(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(machineRecoveryKey(node), machineSSH(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))
@@ -148,6 +148,9 @@ func showMachine(w io.Writer, m types.Machine) {
 	cli.OptionalRows(w, "pool", cli.MemberText(m.Pool))
 	powercmd.ShowPower(w, m.Power)
 	cli.OptionalRows(w, "BMC", powercmd.IdentityText(m.Power))
+	if job := m.BMCJob; job != nil && job.Open && !job.NeedsAttention {
+		cli.Row(w, "BMC job", job.Subject+": "+job.Text)
+	}
 	if install := m.ApprovedInstall; install != nil {
 		cli.Row(w, "APPROVED", approvedText(install)+": the next network boot will erase "+strings.Join(install.Disks, ", "))
 	}

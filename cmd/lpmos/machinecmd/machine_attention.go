@@ -50,6 +50,12 @@ func showRevocation(w io.Writer, m types.Machine) {
 
 func showTroubles(w io.Writer, m types.Machine) {
 	powercmd.ShowPowerProblem(w, m.Power)
+	if job := m.BMCJob; job != nil && job.NeedsAttention {
+		cli.Row(w, "BMC JOB", job.Subject+": "+job.Text)
+		if !job.Open {
+			cli.Row(w, "next step", "repeat the change, or dismiss this with lpmos machine cancel-job "+cli.ShellQuoted(m.Name))
+		}
+	}
 	if m.IDConflict != "" {
 		cli.Row(w, "QUESTION", m.IDConflict)
 	}

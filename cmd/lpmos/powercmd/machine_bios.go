@@ -38,7 +38,8 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 			"that differ between machines of the same model. A pattern such as pxe or 'Pxe*' limits the list.\n\n" +
 			"NAME=VALUE changes a setting after a review. The change is pending until the next boot, and is reported as applied " +
 			"only after it has been read back. Machines that already have the values are not changed or rebooted. " +
-			"With --restart, a running BIOS job is waited for, so you can interrupt and repeat the command.\n\n" +
+			"With --restart, the node reboots the machines and reads the values back, even if you interrupt the command. " +
+			"Repeat the command to watch again.\n\n" +
 			"The exit code is 1 if a machine was skipped or a BMC ignored a value.",
 		Example: `  # Show the current, pending and allowed values
   lpmos machine bios web-1 'Pxe*'
@@ -70,7 +71,7 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 	f.BoolVar(&o.restart, "restart", false, "reboot or power on the changed machines, and wait until the values are applied")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the review without changing anything")
 	f.BoolVar(&o.skipMissing, "skip-missing", false, "for a mix of models: change each setting only on the machines that have it")
-	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "with --restart: how long to wait for the values after the last power-on")
+	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "with --restart: how long to wait for the values after each reboot")
 	return cmd
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,18 +19,22 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const (
+	busyBIOSPoll   = 3 * time.Second
+	maxBIOSTimeout = 24 * time.Hour // of the API
 )
 
 // biosJob is one machine's part in a change.
 type biosJob struct {
 	types.BIOSResult
-	Action  string `json:"power_action,omitempty"` // as reviewed: on or cycle
 	Problem string `json:"problem,omitempty"`
 
-	err          error
-	ignoredSince time.Time
+	err error
 }
 
 func (j *biosJob) has(state string) bool { return len(j.Names(state)) > 0 }
@@ -55,7 +60,7 @@ func (o *biosOptions) change(cmd *cobra.Command, c *client.Client, machines []ty
 		return err
 	}
 	todo := slices.DeleteFunc(slices.Clone(jobs), func(j *biosJob) bool {
-		return j.err != nil || (j.Action == "" && !j.has(types.BIOSPlanned))
+		return j.err != nil || (j.PowerAction == "" && !j.has(types.BIOSPlanned))
 	})
 	if o.dryRun {
 		if len(todo) > 0 {
@@ -68,29 +73,82 @@ func (o *biosOptions) change(cmd *cobra.Command, c *client.Client, machines []ty
 			return err
 		}
 	}
-	eachBIOSJob(todo, func(j *biosJob) error {
-		if o.restart && j.Job == types.BIOSJobRunning {
-			if err := awaitBIOSJob(cmd, c, j, o.timeout); err != nil {
-				return err
-			}
-		}
-		result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, j.Request())
-		if err != nil {
-			return err
-		}
-		j.noteSent(result)
-		return j.checkIgnored()
-	})
+	eachBIOSJob(jobs, func(j *biosJob) error { return o.send(cmd, c, j) })
+	var watchErr error
 	if o.restart {
-		restartForBIOS(cmd, c, jobs)
-		awaitBIOS(cmd, c, jobs, o.timeout)
+		watchErr = watchBIOS(cmd, c, jobs)
 	}
 	err = o.report(cmd, jobs, showBIOSResults)
 	isPending := func(j *biosJob) bool { return j.err == nil && j.has(types.BIOSPending) }
 	if !o.restart && slices.ContainsFunc(jobs, isPending) {
 		printLine(cli.Notes(cmd), "hint: pending values take effect at the next boot; to reboot now, repeat the command with --restart")
 	}
-	return cmp.Or(cmd.Context().Err(), err)
+	return cmp.Or(cmd.Context().Err(), watchErr, err)
+}
+
+// send hands a reviewed change to the node. With --restart, that includes values that an earlier run has left pending.
+func (o *biosOptions) send(cmd *cobra.Command, c *client.Client, j *biosJob) error {
+	isPlanned := j.has(types.BIOSPlanned)
+	if !isPlanned && (!o.restart || !j.has(types.BIOSPending)) {
+		return nil
+	}
+	request := j.Request()
+	if o.restart {
+		request.Restart = true
+		request.TimeoutSeconds = int(math.Ceil(min(o.timeout, maxBIOSTimeout).Seconds()))
+		changes := map[string]fleet.PowerChange{"": fleet.ChangeNone, "on": fleet.ChangePowerOn, "cycle": fleet.ChangeRestart}
+		request.ShownPower = confirm.ShownPower(changes[j.PowerAction])
+	}
+	if o.restart && isPlanned && j.Job == types.BIOSJobRunning {
+		if err := awaitEarlierJob(cmd, c, j, o.timeout); err != nil {
+			return err
+		}
+	}
+	result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, request)
+	if err != nil {
+		return err
+	}
+	j.Changes, j.Job, j.PowerAction, j.BMCJob = result.Changes, result.Job, result.PowerAction, result.BMCJob
+	return j.checkIgnored()
+}
+
+// awaitEarlierJob waits until the BMC has finished a job, because it takes no changes meanwhile.
+func awaitEarlierJob(cmd *cobra.Command, c *client.Client, j *biosJob, timeout time.Duration) error {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
+		if err := plain.Sleep(cmd.Context(), min(busyBIOSPoll, time.Until(deadline))); err != nil {
+			return err
+		}
+		b, err := c.BIOSValues(cmd.Context(), j.MachineID)
+		if err == nil && b.Job != types.BIOSJobRunning {
+			return nil
+		}
+	}
+	return fmt.Errorf("machine %s: timed out while a BIOS job was running; repeat the command to keep waiting or, "+
+		"if the job hangs, run lpmos machine power %[1]s restart --hard", j.Name)
+}
+
+// watchBIOS waits for the node's jobs, and takes over their results.
+func watchBIOS(cmd *cobra.Command, c *client.Client, jobs []*biosJob) error {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *biosJob) bool {
+		return j.err != nil || j.BMCJob == nil || (!j.has(types.BIOSPending) && !isUnderway(j.BMCJob))
+	})
+	var watched []types.MachineJob
+	for _, j := range jobs {
+		watched = append(watched, types.MachineJob{MachineID: j.MachineID, Name: j.Name, BMCJob: j.BMCJob})
+	}
+	err := watchJobs(cmd, c, watched)
+	for _, j := range jobs {
+		for _, found := range j.BMCJob.Changes {
+			i := slices.IndexFunc(j.Changes, func(c types.BIOSChange) bool { return c.Name == found.Name && c.New == found.New })
+			if i >= 0 && found.State != types.BIOSPlanned {
+				j.Changes[i].State = found.State
+			}
+		}
+		if j.BMCJob.Stage != fleet.JobDone && !isUnderway(j.BMCJob) {
+			j.err = fmt.Errorf("machine %s: %s", j.Name, j.BMCJob.Text)
+		}
+	}
+	return err
 }
 
 // review fails as a whole for a mistake in the command. A machine that cannot be changed is only skipped.
@@ -98,11 +156,11 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 	for _, m := range machines {
 		jobs = append(jobs, &biosJob{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, Changes: []types.BIOSChange{}}})
 	}
-	request := types.BIOSRequest{Settings: o.settings, SkipMissing: o.skipMissing, DryRun: true}
+	request := types.BIOSRequest{Settings: o.settings, SkipMissing: o.skipMissing, Restart: o.restart, DryRun: true}
 	deadline := time.Now().Add(o.timeout)
 	eachBIOSJob(jobs, func(j *biosJob) error {
 		result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, request)
-		// The power request of an interrupted run continues on the node.
+		// Waiting helps if somebody else's power action is about to end.
 		for o.restart && isPowerInProgress(err) && time.Now().Before(deadline) {
 			if err := plain.Sleep(cmd.Context(), busyBIOSPoll); err != nil {
 				return err
@@ -122,10 +180,7 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 		for _, change := range j.Changes {
 			delete(unknown, change.Name)
 		}
-		if o.restart {
-			j.Action = j.powerAction()
-		}
-		if j.Action != "" && o.machine == "" && machines[i].OutOfService != "" {
+		if j.PowerAction != "" && o.machine == "" && machines[i].OutOfService != "" {
 			j.err = fmt.Errorf("machine %s is out of service; to reboot it, run the command for that machine only", j.Name)
 		}
 	}
@@ -164,7 +219,7 @@ func confirmBIOS(cmd *cobra.Command, jobs, todo []*biosJob) error {
 	}
 	actions := map[string]int{}
 	for _, j := range todo {
-		actions[j.Action]++
+		actions[j.PowerAction]++
 	}
 	question := "change the BIOS settings of " + plain.Count(len(todo), "machine")
 	if actions["cycle"] > 0 {
@@ -194,7 +249,7 @@ func showBIOSReview(w io.Writer, jobs []*biosJob) {
 		for _, c := range j.Changes {
 			action := c.State
 			if c.State != types.BIOSUnchanged {
-				action = verbs[c.State] + power[j.Action]
+				action = verbs[c.State] + power[j.PowerAction]
 			}
 			cli.Row(w, j.Name, c.Name, c.Old, c.New, action)
 		}

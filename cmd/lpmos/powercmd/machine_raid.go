@@ -51,6 +51,7 @@ func MachineRAID(node *cli.Node) *cobra.Command {
 		})}
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().BoolVar(&query.Stored, "stored", false, "show the stored readings without contacting the BMCs")
+	cmd.AddCommand(raidCreate(node), raidDelete(node))
 	return cmd
 }
 
