@@ -1,6 +1,6 @@
 // @ts-check
-// The review of installs, erases and pools, for one machine or many. It approves the plans that are on the screen, by
-// their hashes, and follows what changes while it is open.
+// The review of installs, erases, pools and RAID changes, for one machine or many. It approves the plans that are on the
+// screen, by their hashes, and follows what changes while it is open.
 
 import { machines, showRefusals, someOf } from './actions.js';
 import { ReviewGroups } from './groups.js';
@@ -23,6 +23,7 @@ import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
 import { prepareAdvice, prepareNote } from '../review/prepare.js';
+import { raidChange } from '../review/raid.js';
 import { leaveOutButtons, refusedSettings } from '../review/refused_settings.js';
 import { repairButtons, repairFields, reviewButtons, showField } from '../review/repair.js';
 import { reviewSettings } from '../review/settings.js';
@@ -43,17 +44,18 @@ const standingApproval = 'Holders will be able to install and erase their machin
 /**
  * @param {App} app
  * @param {{machines?: string[], erase?: boolean, batch?: string, task?: string, pool?: string, after?: string, updates?: boolean, stays?: boolean,
- *   repair?: {from: API.FormerSettings, field: Field}, profile?: string}} what
+ *   repair?: {from: API.FormerSettings, field: Field}, profile?: string, raid?: import('../review/raid.js').Spec}} what
  *   after is a finished batch whose settings the form starts from. updates starts a drifted machine from its preset.
  *   stays says that the current page shows the progress. repair has the settings of the waiting tasks to replace.
  *   profile is the installer to start with
  */
-export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false, repair, profile }) {
+export function open(app, { machines: ids, erase = false, batch, task, pool, after, updates, stays = false, repair, profile, raid }) {
   /** @type {ReviewDialog} */
   let dialog;
   /** @type {subjects.Listeners} */
   const on = { changed: () => dialog.edited(), failed: (e) => showError(dialog.dialog, dialog.wrong, e) };
   const subject = () => {
+    if (raid) return raidChange(app.store, ids ?? [], raid, on);
     if (batch) return subjects.waitingBatch(app.store, batch);
     if (task) return subjects.waitingTask(task);
     return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates, from: repair?.from, profile });
@@ -97,7 +99,7 @@ class ReviewDialog {
     const button = (tag, data, label, request) => h(tag, { type: 'button', data, onclick: () => this.attempt(request) }, label);
     this.reject = button('button', { do: 'reject' }, 'Reject', () => this.rejectAll());
     this.later = button('button', { do: 'later' }, 'Approve later', () => this.approve(this.withoutPlans()));
-    this.go = button('button.danger', { confirm: subject.kind === 'pool' ? 'pool' : 'erase' }, '', () => this.approve(this.ticks.approval()));
+    this.go = button('button.danger', { confirm: subject.kind === 'install' ? 'erase' : subject.kind }, '', () => this.approve(this.ticks.approval()));
     this.confirmation = new Confirmation(() => this.paintFooter(), () => this.go.click());
     this.secondPerson = new SecondPerson(() => app.store.now(), () => {
       this.paint();
@@ -133,6 +135,8 @@ class ReviewDialog {
   /** The audit tells of other people's approvals and of a changed policy. @param {API.Frame} frame */
   concerns(frame) {
     const machine = frame.machine?.id ?? frame.task?.machine_id ?? frame.machine_id, { lines } = this.ticks;
+    // Each look at a RAID change reads all its BMCs, so events elsewhere in the fleet must not cause one.
+    if (this.subject.kind === 'raid') return lines.has(machine ?? '') || Boolean(frame.audit?.kind?.startsWith('policy'));
     return /^(preset|image|batch|audit)/.test(frame.type) || Boolean(machine && (!lines.size || lines.has(machine)));
   }
 
@@ -226,7 +230,7 @@ class ReviewDialog {
   paintNotices() {
     const { review } = this, now = this.app.store.now(), rows = this.ticks.rows(() => true);
     const common = review?.notices ?? [];
-    const refused = `Cannot be ${{ install: 'installed', erase: 'erased', pool: 'approved' }[this.subject.kind]}`;
+    const refused = `Cannot be ${{ install: 'installed', erase: 'erased', pool: 'approved', raid: 'changed' }[this.subject.kind]}`;
     // Holders can only install their own machines, so an allocation is no news to them.
     const heldLevel = this.app.socket.who?.role === 'holder' ? 'routine' : 'warning';
     const noticed = rows.map((row) => ({
@@ -262,7 +266,7 @@ class ReviewDialog {
 
   paintFooter() {
     const { subject } = this, { plans, confirm, shutdowns } = this.ticks.approval();
-    const offline = this.app.why(subject.kind === 'pool' ? 'admin' : 'holder');
+    const offline = this.app.why(['pool', 'raid'].includes(subject.kind) ? 'admin' : 'holder');
     const isRefused = Boolean(this.secondPerson.refusal(this.second));
     const cannotSend = offline || subject.missing?.();
     const why = cannotSend || (isRefused && (this.second?.first ? 'Waiting for a second approver.' : 'Sign in with your own account to approve.'));
@@ -274,7 +278,7 @@ class ReviewDialog {
     this.groups.el.setAttribute('aria-busy', String(stale));
     this.reject.hidden = !subject.reject || !this.review?.machines.length;
     this.reject.disabled = Boolean(offline) || this.busy;
-    this.later.hidden = !subject.form || !subject.isOneMachine || !confirm;
+    this.later.hidden = !subject.form || !subject.isOneMachine || !confirm || subject.kind === 'raid';
     this.later.disabled = isBlocked;
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
@@ -288,6 +292,7 @@ class ReviewDialog {
   get approveLabel() {
     const { review } = this;
     if (this.isFirstApproval) return 'Give first approval';
+    if (this.subject.button) return this.subject.button;
     if (this.subject.kind === 'pool') return 'Give standing approval';
     if (this.subject.kind === 'install') return `Erase and install ${review?.image ?? ''}`;
     return review?.erase ? `Erase disks (${review.erase})` : 'Erase disks';
@@ -299,6 +304,13 @@ class ReviewDialog {
     if (this.subject.kind === 'pool') {
       const atOnce = planned.filter((row) => row.has_data).length;
       confirmation.askForCount(disks, `approve ${plural(disks, 'disk', 'disks')}`, atOnce ? ` and erase ${machines(atOnce)} now` : '');
+      return;
+    }
+    if (this.subject.kind === 'raid') {
+      const change = `reconfigure ${plural(disks, 'drive', 'drives')}`;
+      const loss = planned.some((row) => row.has_data) ? ' and lose any data on them' : '';
+      const asksForSerials = this.subject.isOneMachine && confirmation.askForSerials(planned[0], change, loss);
+      if (!asksForSerials) confirmation.askForCount(disks, change, loss);
       return;
     }
     const unknown = this.ticks.rows(({ ticked, row }) => ticked && !row.plan_hash && row.start?.how === 'restart').length;
@@ -353,8 +365,8 @@ class ReviewDialog {
     const mayWait = this.isFirstApproval || review.roll || !approval.confirm;
     const { place, batch, notice } = await this.subject.approve({ ...approval, over_cap, restart, any_contents }, review, this.confirmation.serials);
     this.dialog.close();
-    this.app.clearSelection();
-    if (!this.stays) this.app.go(place);
+    if (place) this.app.clearSelection();
+    if (place && !this.stays) this.app.go(place);
     if (notice) show({ title: 'First approval recorded', narrow: true, cancel: 'Close', body: h('p', null, notice) });
     const sent = (batch?.machines ?? []).filter((item) => ticks.lines.get(item.machine_id)?.ticked);
     showRefusals(sent.map(({ machine_id, name, state, reason }) => {

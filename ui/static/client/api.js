@@ -26,7 +26,7 @@ const unreachable = 'Cannot reach the node. Try again when the connection status
 const checkFirst = 'Check the current state before you try again.';
 
 /** Requests that change nothing, although they are not GETs, and those of signing in, which are safe to repeat. */
-const harmless = /^\/(batches\/(plan|settings)|user-data\/(split|combine)|checks\/table|session|sso\/(start|finish))$|[?&]dry_run=true/;
+const harmless = /^\/(batches\/(plan|settings)|user-data\/(split|combine)|checks\/table|raid-readings|raid-changes\/plan|session|sso\/(start|finish))$|[?&]dry_run=true/;
 
 /** @typedef {{status: number, data: any}} Answer */
 /** @typedef {{lost: Promise<unknown>, response: Promise<any>}} SentChange the detail of the event change-sent */

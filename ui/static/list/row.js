@@ -201,3 +201,6 @@ export function holds(who, member) {
   const holder = member?.state === 'held' && member.allocation?.holder;
   return Boolean(holder && who?.holders?.some((own) => own.user_id === holder.user_id && (own.user_id || own.name === holder.name)));
 }
+
+/** The driver "bmc" has yet to find out its protocol. @param {API.Machine|null|undefined} machine */
+export const mayHaveRedfish = (machine) => ['redfish', 'bmc'].includes(machine?.power?.driver ?? '');

@@ -68,7 +68,8 @@ export class Selection {
   /** @param {string} action */
   run(action) {
     const { app } = this, machines = this.shown().flatMap((r) => r.machine?.id ?? []);
-    if (!app.why('holder') && machines.length) app.dialog('list/selection_bar', (m) => m.run(app, action, machines));
+    const isAllowed = action === 'raid' || !app.why('holder');
+    if (isAllowed && machines.length) app.dialog('list/selection_bar', (m) => m.run(app, action, machines));
   }
 }
 

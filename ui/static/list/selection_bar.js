@@ -1,6 +1,7 @@
 // The bar of actions for the machines that are ticked. It says how many of them the filter leaves out.
 
 import { $, setText } from './columns.js';
+import { mayHaveRedfish } from './row.js';
 import { h } from '../lib/html.js';
 import { menu, rule } from '../lib/menu.js';
 import { styles } from '../lib/styles.js';
@@ -16,6 +17,7 @@ const actions = [
   { act: 'accept_user_data', label: 'Accept failed user data…', hint: 'Keep the machines as they are', role: 'holder' },
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop unfinished installs and erases' },
   { act: 'check', label: 'Check…', hint: 'Compare hardware, health and cabling' },
+  { act: 'raid', label: 'Show RAID…', hint: 'Controllers, volumes and failed drives', role: 'viewer' },
   { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },
   { act: 'boot', label: 'Boot once…', hint: 'Use a boot profile for the next boot' },
   rule,
@@ -33,6 +35,7 @@ const actions = [
   { act: 'protect', label: 'Protect…', hint: 'Block installs and erases until an admin allows them' },
   { act: 'unprotect', label: 'Unprotect…', hint: 'Allow installs and erases again', role: 'admin' },
   rule,
+  { act: 'create_volume', label: 'Create volume…', hint: 'Build a hardware RAID volume on each machine', role: 'admin', risky: true },
   { act: 'erase', label: 'Erase disks…', hint: 'Wipe the disks without installing an OS', risky: true },
   { act: 'forget', label: 'Forget…', hint: 'Delete the machine records without erasing disks', risky: true },
 ];
@@ -40,6 +43,8 @@ const actions = [
 /** Opens the dialog of an action. @param {App} app @param {string} action @param {string[]} machines their ids */
 export function run(app, action, machines) {
   if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
+  else if (action === 'create_volume') app.dialog('batch/review', (m) => m.open(app, { machines, raid: { action: 'create' } }));
+  else if (action === 'raid') app.dialog('bmc/raid', (m) => m.showSelected(app, machines));
   else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
   else if (action === 'accept_user_data') app.dialog('machine/accept_user_data', (m) => m.acceptSelected(machines));
   else if (action === 'forget') app.dialog('machine/forget', (m) => m.forgetSelected(app, machines));
@@ -81,7 +86,9 @@ export class SelectionBar {
       allowed.add(row.machine?.out_of_service ? 'in_service' : 'out_of_service');
       if (row.hasFailedUserData) allowed.add('accept_user_data');
       if (!row.machine?.pool) allowed.add('add_to_pool');
+      if (mayHaveRedfish(row.machine)) allowed.add('raid');
     }
+    if (allowed.has('raid') && this.app.socket.who?.role === 'admin') allowed.add('create_volume');
     if (allowed.has('boot')) allowed.add('rescue');
     return actions.map((item) => {
       const { act, role } = item;

@@ -7,6 +7,7 @@ import { askForAccount, createAccount } from '../bmc/account.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { h, keep } from '../lib/html.js';
 import { menu, rule } from '../lib/menu.js';
+import { mayHaveRedfish } from '../list/row.js';
 import { askToSwitch } from './power.js';
 
 /** @import * as API from '../types.js' */
@@ -47,7 +48,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'rescue', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'medium', 'ssh', 'capture', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'erase', 'forget'];
+  'edit', 'medium', 'ssh', 'capture', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'create_volume', 'erase', 'forget'];
 
 /** Why a machine cannot be installed or erased, if somebody has decided that. @param {API.Machine|null} machine */
 function whyBlocked(machine) {
@@ -238,6 +239,13 @@ export class Actions {
         return !bmc.address && claimed !== '' && { label: 'Confirm address…', run: () => confirmAddress(machine, claimed) };
       case createAccount:
         return machine.actions?.includes(name) && { label: 'Create account…', run: () => askForAccount({ id: machine.id, name: machine.name, address: claimed }) };
+      case 'create_volume': {
+        const { app } = this, what = { machines: [machine.id], raid: { action: 'create' } };
+        return mayHaveRedfish(machine) && {
+          label: 'Create volume…', hint: 'Build a hardware RAID volume from unused drives', risky: true,
+          run: () => app.dialog('batch/review', (m) => m.open(app, what)),
+        };
+      }
       case 'remove_bmc':
         return Boolean(bmc.address) && { label: 'Remove…', run: () => removeBMC(machine) };
       default:

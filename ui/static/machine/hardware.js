@@ -1,5 +1,7 @@
-// The cards of the machine page that show what its agent reported.
+// The cards of the machine page that show what its agent and its BMC report.
 
+import { call } from '../client/api.js';
+import { errorNote } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { card } from '../lib/page.js';
 import { facts, mono, wideTable } from '../lib/sheet.js';
@@ -70,16 +72,41 @@ export function addressText(m, task, mac) {
   return seen || given || m.addresses?.[mac] || '';
 }
 
-/** BMCs are slow, so nothing is read before a click. @param {string} machineID @param {{load: (name: string) => Promise<any>}} app */
-export function biosCard(machineID, app) {
-  const body = h('div.stack.bios');
-  const button = h('button.small', { type: 'button', onclick: load }, 'Load settings');
+/**
+ * BMCs are slow, so nothing is read before a click.
+ * @param {string} title @param {string} noun @param {(body: HTMLElement) => Promise<unknown>} read
+ */
+function onRequest(title, noun, read) {
+  const body = h('div.stack.from-bmc');
+  const button = h('button.small', { type: 'button', onclick: load }, `Load ${noun}`);
   async function load() {
     button.disabled = true;
-    const module = await app.load('bmc/bios');
-    await module?.showBIOS(body, machineID);
+    await read(body).catch((e) => body.replaceChildren(errorNote(e)));
     button.disabled = false;
-    button.textContent = 'Reload settings';
+    button.textContent = `Reload ${noun}`;
   }
-  return card({ title: 'BIOS settings', says: 'Read from the BMC on request.', actions: button }, body);
+  return card({ title, says: 'Read from the BMC on request.', actions: button }, body);
+}
+
+/** @param {API.MachinePage} page */
+export function biosCard(page) {
+  return onRequest('BIOS settings', 'settings', async (body) => {
+    const module = await page.app.load('bmc/bios');
+    if (!module) return;
+    body.classList.add('bios');
+    if (page.bios?.el !== body) page.bios = new module.BIOSView(body, page.id);
+    await page.bios?.load();
+    body.querySelector('input')?.focus();
+  });
+}
+
+/** @param {string} machineID */
+export function firmwareCard(machineID) {
+  return onRequest('Firmware versions', 'versions', async (body) => {
+    body.replaceChildren(h('p.soft', { role: 'status' }, 'Reading the versions from the BMC…'));
+    /** @type {API.FirmwareInventory} */
+    const { components } = await call('GET', `/machines/${encodeURIComponent(machineID)}/firmware`);
+    const rows = components.map((c) => [c.count > 1 ? `${c.count} × ${c.name}` : c.name, mono(c.versions.join(', '))]);
+    body.replaceChildren(wideTable(['Component', 'Version'], rows));
+  });
 }

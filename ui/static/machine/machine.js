@@ -12,13 +12,14 @@ import { signOf } from '../lib/condition.js';
 import { h, keep } from '../lib/html.js';
 import { drawLayout } from '../review/layout.js';
 import { card, empty, pageHead, tabs } from '../lib/page.js';
+import { mayHaveRedfish } from '../list/row.js';
 import { Actions } from './actions.js';
 import { headline, situation, strip } from './head.js';
 import { notes } from './notes.js';
 import { Progress } from './progress.js';
 import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary.js';
 import { historyCard } from './history.js';
-import { addressingCard, biosCard, hardwareCard, memoryCard } from './hardware.js';
+import { addressingCard, biosCard, firmwareCard, hardwareCard, memoryCard } from './hardware.js';
 import { disksCard } from './disks.js';
 import { encryptionCard } from './encryption.js';
 import { nicsCard } from './nics.js';
@@ -42,6 +43,7 @@ export class Page {
     /** Boot events of a machine that has not reported yet. @type {any} */ this.activity = null;
     /** @type {any[]} */ this.earlier = [];
     /** Only admins get it. @type {import('../bmc/bmc.js').BMC|null} */ this.bmc = null;
+    /** Once an admin has loaded the settings. @type {import('../bmc/bios.js').BIOSView|undefined} */ this.bios = undefined;
     this.problem = '';
     this.part = {};
     this.actions = new Actions(this);
@@ -65,7 +67,8 @@ export class Page {
     const panels = {
       summary: [h('div.two', null, part('task'), part('record')), part('encryption'), this.certificates.el],
       disks: [part('disks'), part('layout')],
-      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware'), part('bios')],
+      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware'),
+        part('raid'), part('firmware'), part('bios')],
       network: [part('nics'), part('addressing')],
       power: this.power.el,
       timeline: [part('timeline'), this.log],
@@ -86,6 +89,7 @@ export class Page {
     this.history.stop();
     this.certificates.stop();
     this.console?.leave();
+    this.raid?.follower.stop();
     clearInterval(this.timer);
     removeEventListener('hashchange', this.ontab);
   }
@@ -142,7 +146,7 @@ export class Page {
     this.show('strip', [row.ip, row.mac, row.machine?.power, m && [m.login, m.rescue, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image, t?.started_at, m?.reported_at], () => strip(this, now));
     this.show('notes', [row.problems, row.stall, m?.first_boot_text, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, t?.problem && row.says, row.machine?.pool, row.machine?.drift, this.problem, this.bmc, this.app.why(),
       m && [m.unfinished, m.silent, m.next_boot, m.every_boot, m.not_booted, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage,
-        m.fast_boot_text, m.hung_model, m.old_image, m.missing_disks],
+        m.fast_boot_text, m.hung_model, m.old_image, m.missing_disks, m.bmc_job, m.verdict],
       t && [t.error, t.held, t.review, t.first_word, t.second, t.problem, t.status, t.plan_hash]], () => notes(this, now));
     this.progress.paint(row, t, now);
     this.erase.paint(t);
@@ -186,7 +190,12 @@ export class Page {
     this.show('hardware', [m?.reported_at, m?.ids, m?.disk_warnings], () => inv && hardwareCard(m, now));
     this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('CPUs and memory'));
-    this.show('bios', [m?.id, this.bmc?.address], () => m && this.bmc?.address && biosCard(m.id, this.app));
+    this.show('bios', [m?.id, this.bmc?.address], () => m && this.bmc?.address && biosCard(this));
+    this.bios?.paint(m?.bmc_job);
+    const readsFirmware = mayHaveRedfish(m) && ['operator', 'admin'].includes(this.app.socket.who?.role);
+    this.show('firmware', readsFirmware, () => readsFirmware && firmwareCard(m.id));
+    this.part.raid.hidden = !this.raid || !mayHaveRedfish(m);
+    this.raid?.paint();
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
     this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, m?.current_address, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));
@@ -205,10 +214,19 @@ export class Page {
     const tab = known.includes(asked) ? asked : 'summary';
     this.tabs.mark(tab);
     for (const [name, panel] of Object.entries(this.panels)) panel.hidden = name !== tab;
+    if (tab === 'hardware' && !this.raid && mayHaveRedfish(this.full)) this.openRAID();
     // A console holds a session at the BMC, so it is connected only while it is looked at.
     if (tab !== 'console') this.closeConsole();
     else if (this.console) this.console.paint();
     else this.openConsole();
+  }
+
+  async openRAID() {
+    const module = await this.app.load('bmc/raid');
+    if (!module || this.raid || this.app.page !== this) return;
+    this.raid = new module.RAIDCard(this);
+    this.part.raid.replaceChildren(this.raid.card);
+    this.app.dirty();
   }
 
   async openConsole() {

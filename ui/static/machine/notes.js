@@ -9,6 +9,7 @@ import { ask } from '../lib/dialogs.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
+import { jobNote } from './bmc_job.js';
 import { firstBootNote } from './first_boot.js';
 import { healthNote } from './health.js';
 import { missingNote } from './history.js';
@@ -45,7 +46,7 @@ export function notes(page, now) {
 }
 
 /** The kinds of problem that the heading or a more detailed note describes. */
-const describedKinds = ['failed', 'lost', 'waiting', 'held', 'conflict', 'degraded', 'bad', 'user_data', 'unreported', 'bmc', 'revoked', 'no_key', 'stalled', 'unsettled', 'approval'];
+const describedKinds = ['failed', 'lost', 'waiting', 'held', 'conflict', 'degraded', 'bad', 'user_data', 'unreported', 'bmc', 'bmc_job', 'revoked', 'no_key', 'stalled', 'unsettled', 'approval'];
 
 /** Every other problem gets a plain note. @param {API.MachinePage} page */
 function otherProblems(page) {
@@ -69,6 +70,7 @@ function faults(page, now) {
       nextStep(page, powerAdvice(power)),
       h('p.soft', null, manual('power#when-power-control-fails'))),
     m && power?.failed_action && failedActionNote(page, m, power.failed_action),
+    m && jobNote(page, m),
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
     m && row.stall?.id !== 'user-data-running' && firstBootNote(page, m),

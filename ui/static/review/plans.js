@@ -92,7 +92,7 @@ const keyOf = (change) => JSON.stringify({ ...change, ids: [], disk: undefined, 
 export function groupsOf(rows) {
   /** @type {Map<string, {rows: API.ReviewRow[], changes: Map<string, Change>}>} */
   const groups = new Map();
-  for (const row of rows.filter((each) => !each.problem)) {
+  for (const row of rows.filter((each) => !each.problem && !each.raid?.unchanged)) {
     const changes = changesOf(row);
     const key = JSON.stringify([row.image, Boolean(row.plan_hash), changes.map(keyOf).sort()]);
     const group = groups.get(key) ?? { rows: /** @type {API.ReviewRow[]} */ ([]), changes: new Map() };

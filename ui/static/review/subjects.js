@@ -16,11 +16,12 @@ import { withFormFix } from './refused_settings.js';
 
 /**
  * @typedef {API.Review & {facts?: [string, unknown][], request?: object}} Review
- * @typedef {{place: string, batch?: API.Batch, notice?: string}} Result place is the page that shows the progress
+ * @typedef {{place?: string, batch?: API.Batch, notice?: string}} Result place is the page that shows the progress, unless this one does
  * @typedef {{changed: () => void, failed: (error: unknown) => void}} Listeners
  * @typedef {object} Subject
  * @property {string} title
- * @property {'install'|'erase'|'pool'} kind
+ * @property {'install'|'erase'|'pool'|'raid'} kind
+ * @property {string} [button] its label, if the kind does not say it
  * @property {boolean} [isOneMachine]
  * @property {unknown[]} [form] the settings, if the review creates the tasks
  * @property {BatchSettings} [settings] the part of the form that an install has

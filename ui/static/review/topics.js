@@ -17,6 +17,7 @@ export function noticesOfRow(row, common, refused) {
     const text = row.kind === 'machine_protected' ? `machine ${row.name} is protected; an admin can unprotect it on its page` : row.problem;
     return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]).map((n) => ({ ...row.notices?.[0], ...n }));
   }
+  if (row.raid?.unchanged) return noticesFrom('routine', 'Already has such a volume', [row.raid.text]);
   const later = !row.plan_hash && row.start?.later;
   return [
     ...noticesFrom('danger', 'Data may remain in areas that cannot be erased', row.erasure?.not_reached),

@@ -9,7 +9,7 @@ import { batchText, plural } from '../lib/text.js';
 const gatherFor = 5000;
 
 /** An installed machine can have these problems, so their end does not mean that an install has finished. */
-const lasting = ['degraded', 'bad', 'revoked', 'no_key', 'unsettled', 'user_data'];
+const lasting = ['degraded', 'bad', 'revoked', 'no_key', 'unsettled', 'user_data', 'bmc_job'];
 
 /** @typedef {import('../list/row.js').Row} Row */
 
