@@ -1,4 +1,4 @@
-// Reads BIOS settings in the dashboard of a real node. appliance/e2e/journey/bios_browser_test.go runs it:
+// Reads and changes BIOS settings in the dashboard of a real node. appliance/e2e/journey/bios_browser_test.go runs it:
 //
 //   node bios.mjs LOGIN_LINK SCREENSHOT_DIR
 //
@@ -44,14 +44,25 @@ try {
   await load.click();
   await rows.first().waitFor();
   assert.match(await rows.filter({ hasText: 'ChapSecret' }).innerText(), /\*\*\*/);
-  assert.equal(await page.locator('.bios :is(input, select, textarea)').count(), 1, 'only the search box takes input');
   await looksRight(360);
   await looksRight(1280);
-  await page.fill('.bios input', 'pxe');
+  await page.fill('.bios [type=search]', 'pxe');
   assert.equal(await rows.count(), 3);
-  await page.fill('.bios input', 'pending');
+  await page.fill('.bios [type=search]', 'pending');
   assert.match(await rows.innerText(), /<b>tag<\/b>/);
   assert.deepEqual(requests, ['GET', 'GET'], 'the module and the settings');
+
+  await page.getByLabel('New value of AssetTag').fill('<i>new</i>');
+  await page.fill('.bios [type=search]', 'pxe'); // hides the edit, but keeps it
+  await page.getByRole('button', { name: 'Review 1 change…' }).click();
+  await page.locator('dialog tr', { hasText: /AssetTag.*<i>new<\/i>/ }).waitFor();
+  await page.click('[data-confirm=bios]');
+  await page.locator('.bios .note', { hasText: 'pending until the next boot' }).waitFor();
+  await page.fill('.bios [type=search]', 'pending');
+  await rows.filter({ hasText: '<i>new</i>' }).waitFor();
+  await page.click('[data-do=cancel-job]');
+  await page.click('[data-confirm=cancel-job]');
+  await page.locator('.notes [data-kind=bmc_job]').waitFor({ state: 'detached' });
 
   await page.evaluate('location.hash = "#/m/web-2/hardware"');
   await load.click();
