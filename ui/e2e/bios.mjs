@@ -2,7 +2,7 @@
 //
 //   node bios.mjs LOGIN_LINK SCREENSHOT_DIR
 //
-// web-1 is a Dell with a pending asset tag. The BMC of web-2 has no BIOS settings.
+// web-1 is a Dell with a pending asset tag. The BMC of web-2 has no BIOS settings. web-3 is another Dell.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -52,6 +52,12 @@ try {
   assert.match(await rows.innerText(), /<b>tag<\/b>/);
   assert.deepEqual(requests, ['GET', 'GET'], 'the module and the settings');
 
+  await page.evaluate('location.hash = "#/m/web-2/hardware"');
+  await load.click();
+  await page.locator('.bios [role=alert]', { hasText: 'no BIOS settings' }).waitFor();
+
+  await page.evaluate('location.hash = "#/m/web-3/hardware"');
+  await load.click();
   await page.getByLabel('New value of AssetTag').fill('<i>new</i>');
   await page.fill('.bios [type=search]', 'pxe'); // hides the edit, but keeps it
   await page.getByRole('button', { name: 'Review 1 change…' }).click();
@@ -63,10 +69,6 @@ try {
   await page.click('[data-do=cancel-job]');
   await page.click('[data-confirm=cancel-job]');
   await page.locator('.notes [data-kind=bmc_job]').waitFor({ state: 'detached' });
-
-  await page.evaluate('location.hash = "#/m/web-2/hardware"');
-  await load.click();
-  await page.locator('.bios [role=alert]', { hasText: 'no BIOS settings' }).waitFor();
   assert.deepEqual(errors, []);
 } catch (e) {
   console.error(errors, await page.innerText('body'));

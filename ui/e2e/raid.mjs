@@ -26,7 +26,7 @@ const jobNote = '.notes [data-kind=bmc_job]';
 /** @param {string} link */
 async function signIn(link) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
-  page.setDefaultTimeout(90_000);
+  page.setDefaultTimeout(60_000);
   page.on('pageerror', (e) => errors.push(String(e)));
   await page.goto(link);
   await page.waitForSelector('body[data-link=live]', { state: 'attached' });
@@ -71,7 +71,9 @@ async function selectAll(page) {
 /** @param {Page} page */
 async function mirrorsForTheRack(page) {
   await selectAll(page);
-  await actOnSelection(page, 'create_volume');
+  await actOnSelection(page, 'install');
+  await page.fill('#f-ssh_keys', sshKey);
+  await page.click('[data-do=create-volume]');
   await page.fill('#f-drives', 'count=3 ssd');
   await sees(page, 'dialog', 'RAID 1 needs');
   assert.ok(await page.isDisabled(go), 'a refused rule can be approved');
@@ -145,8 +147,6 @@ async function createAndLoseADrive(anna, ben) {
   await press(anna, 'Read from BMC');
   await sees(anna, '.raid tr.failing', /bay 1.*SIMR\d+B.*Failed/i);
   await sees(anna, '.raid tr.failing', 'Degraded');
-  await press(anna, 'Load versions');
-  await sees(anna, '.from-bmc td', /BIOS|UEFI|ROM/);
   await look(anna, 'failed-drive');
   await setFaults(other, 'storage-fails');
   await press(anna, 'Read from BMC');
@@ -240,6 +240,9 @@ try {
     await sees(anna, '.raid', 'no volumes');
     await anna.waitForSelector(jobNote, { state: 'detached' });
     await changeBIOS(anna);
+    await press(anna, 'Load versions');
+    await sees(anna, '.from-bmc:not(.bios) td', /BIOS|UEFI|ROM/);
+    await look(anna, 'firmware');
   }
   assert.deepEqual(errors, []);
 } catch (e) {

@@ -27,7 +27,7 @@ func TestBIOSSettingsInTheBrowser(t *testing.T) {
 	}
 	ctx := t.Context()
 	check(c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: "127.0.0.1/32", User: new("root"), Password: new(loopbackPassword)}))
-	for i, vendor := range []string{bmcsim.Dell, ""} {
+	for i, vendor := range []string{bmcsim.Dell, "", bmcsim.Dell} {
 		name, mac := fmt.Sprint("web-", i+1), fmt.Sprint("52:54:00:00:09:0", i+1)
 		b := bmcsim.New(bmcsim.Config{Host: &bmcsim.IdleHost{}, User: "root", Password: loopbackPassword, Vendor: vendor, MACs: []string{mac}})
 		listener, err := net.Listen("tcp", "127.0.0.1:0")

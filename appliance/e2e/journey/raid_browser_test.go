@@ -54,7 +54,7 @@ func TestBMCJobsInTheBrowser(t *testing.T) {
 
 func rackForRAIDBrowser(t *testing.T, machines int) *rack {
 	needBrowser(t)
-	r := newRack(t, lab.Options{Simulated: true})
+	r := newRack(t, lab.Options{Simulated: true, NodeConfig: holdsUsedMachines})
 	r.startFleet("--raid", "--machines", fmt.Sprint(machines))
 	r.awaitMatches("state=discovered power=on", machines)
 	testkit.Guests(t, 1) // the browser

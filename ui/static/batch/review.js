@@ -23,7 +23,7 @@ import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { countAtRisk, losses } from '../review/plans.js';
 import { prepareAdvice, prepareNote } from '../review/prepare.js';
-import { raidChange } from '../review/raid.js';
+import { raidChange, volumeOffer } from '../review/raid.js';
 import { leaveOutButtons, refusedSettings } from '../review/refused_settings.js';
 import { repairButtons, repairFields, reviewButtons, showField } from '../review/repair.js';
 import { reviewSettings } from '../review/settings.js';
@@ -64,12 +64,13 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
     dialog = new ReviewDialog(app, loaded, stays);
     if (repair) dialog.goTo(repair.field);
   });
-  return ids && !erase ? withOS(app.store, start) : start();
+  return ids && !erase && !raid ? withOS(app.store, start) : start();
 }
 
 class ReviewDialog {
   prepare = h('div');
   repair = h('div');
+  volumes = h('div');
   removals = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
@@ -115,7 +116,7 @@ class ReviewDialog {
     const standing = subject.kind === 'pool' && h('p.note.info', null, h('b', null, 'This is a standing approval. '), standingApproval);
     this.dialog = show({
       title: subject.title, cancel: 'Close',
-      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.prepare, this.groups.summary, this.notices.warnings,
+      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.volumes, this.prepare, this.groups.summary, this.notices.warnings,
         this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
       [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
@@ -213,6 +214,8 @@ class ReviewDialog {
       this.dialog.close();
       open(this.app, { ...what, stays: this.stays });
     };
+    const diskless = this.review?.machines.filter((row) => row.kind === 'no_disk_fits').map((row) => row.machine_id) ?? [];
+    keep(this.volumes, diskless, () => volumeOffer(this.app, diskless, reopen));
     keep(this.repair, [fields, from, rows.map((row) => [row.machine_id, row.name, row.task_id])], () => {
       if (this.subject.form) return repairButtons(fields.filter((field) => field !== 'settings'), (field) => this.goTo(field));
       if (!from) return rows.length > 1 && reviewButtons(rows, (task) => reopen({ task }));
@@ -246,7 +249,7 @@ class ReviewDialog {
       aboutBatch?.map((text) => h('p.note', null, sentence(text))),
       review?.image_waits?.map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text)]);
-    const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
+    const reports = rows.filter((row) => row.start?.in_advance && !row.raid).map((row) => when(row.start?.reported_at));
     this.anyContents.paint(rows);
     const ifChanged = this.anyContents.count(rows) ? 'Data that is not shown here will be erased too.' : checkedAgain;
     keep(this.age, [reports, ifChanged], () => reports.length > 0 && `Disks are shown as last reported, up to ${span(now - Math.min(...reports))} ago. ${ifChanged}`);

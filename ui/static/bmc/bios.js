@@ -27,6 +27,7 @@ export class BIOSView {
   #refusal = h('div');
   #count = h('p.soft', { role: 'status' });
   #results = h('div');
+  /** @type {HTMLInputElement} */
   #search = h('input', { type: 'search', placeholder: searchLabel, aria: { label: searchLabel }, oninput: () => this.#filter() });
   #review = h('button.small', { type: 'button', data: { do: 'review-bios' }, onclick: () => this.#dryRun() });
   #discard = h('button.small.quiet', { type: 'button', onclick: () => this.#discardEdits() }, 'Discard');

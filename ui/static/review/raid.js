@@ -5,6 +5,7 @@ import { call } from '../client/api.js';
 import { sentence } from '../erase/words.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { mayHaveRedfish } from '../list/row.js';
 
 /** @import * as API from '../types.js' */
 /** @import { Listeners, Subject } from './subjects.js' */
@@ -52,4 +53,19 @@ export function raidChange(store, ids, spec, on) {
       return { notice: waits ? `Nothing changes until a second admin approves it ${how}.` : '' };
     },
   };
+}
+
+/**
+ * Leads from an install that has found no suitable disk to a new volume.
+ * @param {import('../main.js').App} app @param {string[]} refused @param {(what: {machines: string[], raid: Spec}) => void} review
+ */
+export function volumeOffer(app, refused, review) {
+  const ids = refused.filter((id) => {
+    const machine = app.store.machines.get(id);
+    return mayHaveRedfish(machine) && !machine?.summary.disk_count;
+  });
+  const onclick = () => review({ machines: ids, raid: { action: 'create' } });
+  return ids.length > 0 && !app.why('admin') && h('p.review-repair', null,
+    h('button.small', { type: 'button', data: { do: 'create-volume' }, onclick }, 'Create volume…'),
+    h('span.soft', null, 'Drives behind a RAID controller need a volume first.'));
 }
