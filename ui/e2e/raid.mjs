@@ -90,12 +90,7 @@ async function mirrorsForTheRack(page) {
   await press(page, 'Create volumes');
   await page.waitForSelector('dialog', { state: 'detached' });
   await look(page, 'list');
-  for (let done = 0; done < 12;) {
-    await page.waitForTimeout(500);
-    const { machines } = await page.evaluate(async () => (await fetch('/api/v1/machines')).json());
-    assert.deepEqual(machines.filter((m) => !m.bmc_job.open && m.bmc_job.stage !== 'done').map((m) => m.bmc_job), []);
-    done = machines.filter((m) => !m.bmc_job.open).length;
-  }
+  await page.locator('tr[data-key]', { hasText: 'ready to install' }).nth(11).waitFor();
 
   await actOnSelection(page, 'raid');
   await page.locator('dialog td p', { hasText: /RAID 1.*Healthy/ }).nth(11).waitFor();
@@ -145,7 +140,7 @@ async function createAndLoseADrive(anna, ben) {
 
   await setFaults(other, 'drive-failed');
   await press(anna, 'Read from BMC');
-  await sees(anna, '.raid tr.failing', /bay 1.*SIMR\d+B.*Failed/i);
+  await sees(anna, '.raid tr.failing', /(Bay|Drive) 1.*SIMR\d+B.*Failed/);
   await sees(anna, '.raid tr.failing', 'Degraded');
   await look(anna, 'failed-drive');
   await setFaults(other, 'storage-fails');
