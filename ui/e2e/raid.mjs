@@ -171,6 +171,7 @@ async function failedAndWithdrawnJobs(anna, ben) {
   await anna.click(go);
   await anna.click('[data-do=override-job]');
   await sees(anna, 'dialog', 'destroy the data');
+  assert.equal(await anna.textContent(':focus'), 'Go back');
   await look(anna, 'override');
 }
 

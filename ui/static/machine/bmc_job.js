@@ -53,9 +53,14 @@ function jobButtons({ app }, m, job) {
   if (job.open) ending = job.needs_attention ? 'override' : 'cancel';
   const query = new URLSearchParams({ job: job.id, force: String(ending === 'override') });
   const run = () => call('DELETE', `/machines/${encodeURIComponent(m.id)}/bmc-job?${query}`);
+  const askToEnd = () => {
+    ask(`${ending}-job`, { ...questions(job, m.name)[ending], body: [h('p', null, jobText(job))], run });
+    // A second Enter must not accept the risk.
+    if (ending === 'override') document.querySelector('dialog')?.querySelector('button')?.focus();
+  };
   const raid = job.stage === 'approving' && job.raid && specOf(job.raid);
   return [raid && button('review', () => app.dialog('batch/review', (review) => review.open(app, { machines: [m.id], raid }))),
-    button(ending, () => ask(`${ending}-job`, { ...questions(job, m.name)[ending], body: [h('p', null, jobText(job))], run }))];
+    button(ending, askToEnd)];
 }
 
 /** @param {API.MachinePage} page @param {API.Machine} m */

@@ -33,7 +33,8 @@ export function situation({ row, task, full }, now) {
  */
 function isInNotes({ phase, machine, question, says }, task, full) {
   if (question) return false;
-  const causes = [task?.error?.message, machine?.power?.problem, (full ?? task)?.held?.reason, task?.review, machine?.verdict?.unsettled];
+  const causes = [task?.error?.message, machine?.power?.problem, (full ?? task)?.held?.reason, task?.review, machine?.verdict?.unsettled,
+    full?.bmc_job?.open ? full.bmc_job.text : ''];
   if (causes.some((cause) => cause && says.endsWith(cause)) || task?.problem?.startsWith(says)) return true;
   if (phase === 'failed') return false;
   if (machine?.power?.doing) return false;
