@@ -77,6 +77,15 @@ func elsewhere() wire.ApprovalResponse {
 // settle does what must happen before a verdict is sent. It returns false if the verdict is outdated
 // and has to be worked out again.
 func (s *Server) settle(r *http.Request, m *fleet.Machine, mac, session string, res wire.ApprovalResponse) (wire.ApprovalResponse, bool) {
+	// This reboot may run a staged RAID job, which may have been cancelled on another node.
+	if res.Verdict == wire.VerdictReboot && m.BMCJob.HoldsMachine() {
+		if s.verify(r.Context()) != nil {
+			return elsewhere(), true
+		}
+		if again, _ := s.verdict(mac, session, r); again.Verdict != wire.VerdictReboot {
+			return again, false
+		}
+	}
 	switch {
 	case res.Verdict == wire.VerdictInstall:
 		// Catch up before granting permission to erase: the task may have been cancelled on another node.

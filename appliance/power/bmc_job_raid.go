@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/power/raid"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 )
 
 // sendTime bounds the commit and the request together, far below the time for which another leader would look for it.
@@ -46,7 +47,7 @@ func (j *job) sendVolumeChange(ctx context.Context, job *fleet.BMCJob) error {
 		return j.endJob(ctx, fleet.JobFailed, "nothing was sent: "+j.problemOf(err).Text)
 	case err != nil:
 		return j.endJob(ctx, fleet.JobFailed, "nothing was sent: "+err.Error())
-	case !j.isOn() || !j.heardFromAgent():
+	case !j.isOn() || !j.heardFromAgent() || j.yields():
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTime) // a lost answer costs ten minutes
@@ -106,22 +107,43 @@ func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate 
 		j.watch.hasDeleted = err == nil
 		return err
 	case task.State == bmc.JobScheduled && task.NeedsReboot && job.Stage == fleet.JobStaged:
-		note.To = fleet.JobBooting
-		return j.noteJob(ctx, note)
+		return j.rebootForVolumeJob(ctx, editor, r.Change, task.URI)
 	case isUnfinished && (r.BMCTask == "" || (isLate && !isWithdrawn)):
 		return j.noteJob(ctx, note)
 	case isUnfinished:
 		return nil
 	}
+	return j.readBackVolumeChange(ctx, editor, job, task, isLate)
+}
+
+// rebootForVolumeJob checks the drives once more, because a staged job names bays and takes whatever they hold.
+func (j *job) rebootForVolumeJob(ctx context.Context, editor bmc.VolumeEditor, change hwraid.Change, task string) error {
 	storage, err := editor.Storage(ctx)
 	if err != nil {
 		return err
 	}
-	_ = j.recordStorage(ctx, storage) // the next poll tries again
-	_, isDone := raid.IsDone(storage, r.Change)
-	// An iDRAC lists a new job late, so a missing one counts as deleted only if this leader has deleted it.
-	isDeleted := isWithdrawn && r.BMCTask != "" && task.State == bmc.JobNone &&
-		(j.watch.hasDeleted || time.Since(j.watch.changedAt) > j.waits.persist)
+	note := fleet.NoteBMCJob{To: fleet.JobBooting, BMCTask: task}
+	note.DrivesChanged = !raid.HasDrives(storage, change)
+	return j.noteJob(ctx, note)
+}
+
+// readBackVolumeChange is for a BMC that shows no unfinished job. It can end the job without a reading, because a
+// machine that is off has none, and is not powered on until the job has ended.
+func (j *job) readBackVolumeChange(ctx context.Context, editor bmc.VolumeEditor, job *fleet.BMCJob, task bmc.VolumeJob, isLate bool) error {
+	storage, readErr := editor.Storage(ctx)
+	isDone := false
+	unknown := cmp.Or(job.Problem, "the BMC shows neither the change nor a job for it")
+	if readErr == nil {
+		_ = j.recordStorage(ctx, storage) // the next poll tries again
+		_, isDone = raid.IsDone(storage, job.RAID.Change)
+	} else {
+		unknown = j.problemOf(readErr).Text
+	}
+	isWithdrawn := job.Interruption != ""
+	isMissing := isWithdrawn && job.RAID.BMCTask != "" && task.State == bmc.JobNone
+	isGone := isMissing && time.Since(j.watch.changedAt) > j.waits.persist // an iDRAC lists a new job late
+	isDeleted := (isMissing && j.watch.hasDeleted) || (isGone && readErr == nil)
+	waitsInVain := !j.isOn() && (isGone || task.State == bmc.JobCompleted)
 	const look = "; look at the controller with lpmos machine raid before you approve it again"
 	switch {
 	case task.State == bmc.JobFailed:
@@ -134,8 +156,8 @@ func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate 
 		return j.endJob(ctx, fleet.JobCancelled, "")
 	case isDeleted:
 		return j.endJob(ctx, fleet.JobFailed, "its approval ended before it ran, so the BMC's job was deleted")
-	case isLate:
-		return j.endJob(ctx, fleet.JobFailed, "outcome unknown: "+cmp.Or(job.Problem, "the BMC shows neither the change nor a job for it")+look)
+	case isLate || waitsInVain:
+		return j.endJob(ctx, fleet.JobFailed, "outcome unknown: "+unknown+look)
 	}
-	return nil
+	return readErr
 }

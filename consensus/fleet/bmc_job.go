@@ -91,6 +91,8 @@ type NoteBMCJob struct {
 	BMCTask string `json:",omitempty"`
 	Applied bool   `json:",omitempty"`
 	BootID  string `json:",omitempty"` // of the agent whose inventory was checked, to reach JobStaged
+	// DrivesChanged ends the approval, because the bays of a staged job no longer hold its drives.
+	DrivesChanged bool `json:",omitempty"`
 }
 
 func (b NoteBMCJob) apply(s *State, c Command) (any, error) {

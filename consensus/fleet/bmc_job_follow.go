@@ -1,21 +1,25 @@
 package fleet
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // What a person approved for a BMC job ends as soon as anything else happens to the machine.
 
 // Why an approval ends. These are stored, and are kinds of audit phrases.
 const (
-	jobCancelled  = "job_cancelled"
-	jobOverridden = "job_overridden"
-	jobExpired    = "job_expired"
-	jobTimedOut   = "job_timed_out"
-	jobPutAside   = "job_put_aside"
-	jobOtherWork  = "job_other_work"
-	jobSwitched   = "job_switched"
-	jobRestored   = "job_restored"
-	jobLostBMC    = "job_lost_bmc"
-	jobInDoubt    = "ids_in_conflict"
+	jobCancelled   = "job_cancelled"
+	jobOverridden  = "job_overridden"
+	jobExpired     = "job_expired"
+	jobTimedOut    = "job_timed_out"
+	jobPutAside    = "job_put_aside"
+	jobOtherWork   = "job_other_work"
+	jobSwitched    = "job_switched"
+	jobRestored    = "job_restored"
+	jobLostBMC     = "job_lost_bmc"
+	jobOtherDrives = "job_other_drives"
+	jobInDoubt     = "ids_in_conflict"
 )
 
 // WasCancelled reports whether an admin has ended the job's approval.
@@ -60,6 +64,7 @@ func (s *State) interruptionOf(m *Machine, c Command) string {
 	_, isRestore := c.Body.(RaiseEpoch)
 	isOutOfService := m.OutOfService != "" && (j.BIOS == nil || !j.BIOS.OutOfService)
 	isApplied := j.RAID != nil && j.RAID.Applied // a person may boot the machine to get its inventory
+	isSwitchedByPerson := (r.isSwitching() && r.byPerson()) || recordsTakeover(c, m)
 	switch {
 	case !m.HasBMC():
 		return jobLostBMC
@@ -71,7 +76,7 @@ func (s *State) interruptionOf(m *Machine, c Command) string {
 		return jobInDoubt
 	case s.OpenTask(m) != nil || m.NextBoot != nil || (j.RAID != nil && m.Membership != nil):
 		return jobOtherWork
-	case r.isSwitching() && r.byPerson() && !isApplied:
+	case isSwitchedByPerson && !isApplied:
 		return jobSwitched
 	case j.BIOS != nil && j.Power != nil && c.At.Sub(j.Power.At) >= powerRequestLife:
 		return jobExpired
@@ -79,6 +84,12 @@ func (s *State) interruptionOf(m *Machine, c Command) string {
 		return jobExpired
 	}
 	return ""
+}
+
+// recordsTakeover reports whether the command says that emergency access was used to switch the machine.
+func recordsTakeover(c Command, m *Machine) bool {
+	record, _ := c.Body.(RecordOfflineActions)
+	return slices.ContainsFunc(record.Actions, func(a OfflineAction) bool { return a.MachineID == m.ID && a.TakesOver() })
 }
 
 // IsForJob reports whether there is a request, and a BIOS job has made it.

@@ -110,6 +110,8 @@ func (s *State) stepRAIDJob(m *Machine, b NoteBMCJob, c Command) error {
 	}
 	switch {
 	case b.To.isFinal() || j.Interruption != "":
+	case j.MayBeStaged() && b.DrivesChanged:
+		s.interruptRAIDJob(m, jobOtherDrives, c)
 	case j.MayBeStaged() && j.IsLate(c.At):
 		s.interruptRAIDJob(m, jobTimedOut, c)
 	case j.MayBeStaged() && isReboot && j.Approval.Lapsed(c.At):

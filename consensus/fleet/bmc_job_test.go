@@ -50,8 +50,10 @@ func interruptions() map[string]Body {
 		"protection":     ProtectMachine{MachineID: "m1", Protected: true},
 		"out of service": PutMachines{[]MachineEdit{{MachineID: "m1", OutOfService: new("repair")}}},
 		"power off":      AskPower{MachineID: "m1", Action: PowerOff},
-		"restore":        RaiseEpoch{Reason: "restored"},
-		"no BMC":         PutBMC{MachineID: "m1", Address: new("")},
+		"emergency access": RecordOfflineActions{NodeID: "n1", Actions: []OfflineAction{
+			{Seq: 1, MachineID: "m1", Kind: OfflinePower, Action: PowerOff, Outcome: OfflineDone}}},
+		"restore": RaiseEpoch{Reason: "restored"},
+		"no BMC":  PutBMC{MachineID: "m1", Address: new("")},
 	}
 }
 
@@ -86,6 +88,9 @@ func TestARAIDRequestIsAllowedOnce(t *testing.T) {
 	r := withVerifiedBMC(t)
 	r.must(mirrorApproval("m1", "j1", "A", "B"))
 	r.refused(Conflict, create("t1"))
+	if r.machine("m1").CheckNotWritten(nil, r.at) == nil {
+		t.Error("emergency access may boot the machine, although the leader may have sent the request")
+	}
 	r.refused(Conflict, r.jobStep(JobBooting))
 	send := r.jobStep(JobStaged)
 	r.must(report("boot-2"))

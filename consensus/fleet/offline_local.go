@@ -127,6 +127,8 @@ func (m *Machine) CheckNotWritten(t *Task, at time.Time) error {
 		return refuse(Conflict, "machine %s is writing its disk for task %s; %s", m.Name, t.ID, wait)
 	case m.installing(at):
 		return refuse(Conflict, "machine %s may still be installing from profile %s; %s", m.Name, m.LastBoot.Profile, wait)
+	case m.BMCJob.HoldsMachine():
+		return refuse(Conflict, "machine %s has an approved RAID change, which its BMC may hold; %s", m.Name, wait)
 	case approved, m.ApprovedErase(nil, at) != nil:
 		return refuse(Conflict, "machine %s has an approved install or erase, which may have started; %s or the approval expires", m.Name, wait)
 	}

@@ -55,6 +55,17 @@ func diskOf(m *fleet.Machine, s hwraid.Storage, change hwraid.Change, drive hwra
 	return nil
 }
 
+// HasDrives reports whether the bays of a change still hold its drives. Unlike Verify, it ignores their use, which a
+// controller may already show as changed while its job is staged.
+func HasDrives(s hwraid.Storage, change hwraid.Change) bool {
+	c := controllerOf(s, change)
+	if c == nil {
+		return false
+	}
+	present := filter(c.Drives, func(d hwraid.Drive) bool { return inBay(change.Drives, d.ID) != nil })
+	return compareDrives(change.Drives, present) == nil
+}
+
 // VerifyJob checks a job against a fresh reading, and against the inventory of the agent that is running now.
 func VerifyJob(m *fleet.Machine, s hwraid.Storage, job *fleet.RAIDJob) error {
 	if err := Verify(s, job.Change); err != nil {
