@@ -23,6 +23,7 @@ import (
 type problemRig struct {
 	t       *testing.T
 	members *apitest.Membership
+	fleet   *apitest.Cluster // whose problems are listed
 	api     *api.Server
 	stop    context.CancelFunc
 	read    uint64 // Seq of the last event that the test has seen
@@ -40,7 +41,7 @@ func withProblemRig(t *testing.T, test func(*problemRig)) {
 			t.Fatal(err)
 		}
 		defer server.Auth().Close()
-		r := &problemRig{t: t, members: node.Membership, api: server, state: fleet.NewState(), stop: func() {}}
+		r := &problemRig{t: t, members: node.Membership, fleet: node.Cluster, api: server, state: fleet.NewState(), stop: func() {}}
 		for _, body := range []fleet.Body{fleet.RaiseLevel{Level: fleet.Level}, fleet.PutWebhook{Name: "chat", Events: []string{"failures"}}} {
 			if _, err := r.Propose(t.Context(), body); err != nil {
 				t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/power/raid"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
@@ -32,7 +33,9 @@ type batchRack struct {
 func newBatchRack(t *testing.T, machines int) batchRack {
 	t.Parallel()
 	node := apitest.NewNode()
-	server, err := api.New(node.Config())
+	cfg := node.Config()
+	cfg.RAIDPlanner = raid.Reviewer{View: node.Cluster.View, Connect: connectToRAID}
+	server, err := api.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -122,6 +123,12 @@ var reviewPaths = map[string]struct {
 		prepare: func(r reviewRack) { r.ask("PUT /pools/lab", `{"machines":["m0"]}`, 200) },
 		review:  func(r reviewRack) reviewOfMachine { return r.reviewOfMany("GET /pools/lab/review", "") },
 	},
+	"raid": {
+		prepare: func(r reviewRack) { r.verifyBMC("m0") },
+		review: func(r reviewRack) reviewOfMachine {
+			return r.reviewOfMany("POST /raid-changes/plan", `{"machines":["m0"],"action":"create","level":"1","drives":"SMALL0,LARGE0","restart":true}`)
+		},
+	},
 }
 
 // reviewSituations has what can be wrong with m0. A path warns of it, unless it is listed as refusing or unaffected.
@@ -131,7 +138,7 @@ var reviewSituations = map[string]struct {
 	refuse, areUnaffected []string
 	doubtsDisks           bool
 }{
-	"ID conflict": {says: "ID conflict", refuse: []string{"install", "erase", "waiting batch", "profile", "installer", "pool"},
+	"ID conflict": {says: "ID conflict", refuse: []string{"install", "erase", "waiting batch", "profile", "installer", "pool", "raid"},
 		arise: func(r reviewRack) {
 			twin := reviewReport(2, "first")
 			twin.Inventory.System.UUID = reviewReport(0, "").Inventory.System.UUID
@@ -161,13 +168,13 @@ var reviewSituations = map[string]struct {
 	"restore": {says: "restored or recovered", doubtsDisks: true, arise: func(r reviewRack) {
 		r.propose(fleet.RaiseEpoch{Reason: "restored from a backup"})
 	}},
-	"duplicate address": {says: "ser1 also has IP address 10.1.0.5", areUnaffected: []string{"erase", "profile", "installer", "pool"},
+	"duplicate address": {says: "ser1 also has IP address 10.1.0.5", areUnaffected: []string{"erase", "profile", "installer", "pool", "raid"},
 		arise: func(r reviewRack) { r.ask("PUT /machines/m1", `{"address":"10.1.0.5/24"}`, 200) }},
 	"blocked address": {says: "lpmos lease release 10.9.0.5", arise: reviewRack.blockAddress,
-		refuse: []string{"install", "waiting batch", "task", "preview", "profile", "installer"}, areUnaffected: []string{"erase", "pool"}},
-	"out of service": {says: "out of service", refuse: []string{"install", "erase", "waiting batch", "task", "preview", "profile", "installer", "pool"},
+		refuse: []string{"install", "waiting batch", "task", "preview", "profile", "installer"}, areUnaffected: []string{"erase", "pool", "raid"}},
+	"out of service": {says: "out of service", refuse: []string{"install", "erase", "waiting batch", "task", "preview", "profile", "installer", "pool", "raid"},
 		arise: func(r reviewRack) { r.ask("PUT /machines/m0", `{"out_of_service":"fan"}`, 200) }},
-	"assigned preset": {says: "ignores the machine's assigned preset", areUnaffected: []string{"erase", "pool"},
+	"assigned preset": {says: "ignores the machine's assigned preset", areUnaffected: []string{"erase", "pool", "raid"},
 		arise: func(r reviewRack) {
 			r.ask("PUT /presets/db", `{"image":"tiny"}`, 200)
 			r.ask("PUT /machines/m0", `{"preset":"db"}`, 200)
@@ -224,6 +231,9 @@ func (v reviewOfMachine) checkDisks(t *testing.T, areDoubted bool) {
 	if areDoubted {
 		want = "may be in use (blank when last seen)"
 	}
+	if areDoubted && v.row.RAID != nil {
+		want = hwraid.MayHoldData
+	}
 	texts := []string{v.row.Contents}
 	for _, d := range slices.Concat(v.disks.DiskContents, v.row.DiskContents) {
 		texts = append(texts, d.Text)
@@ -239,8 +249,8 @@ func (v reviewOfMachine) checkDisks(t *testing.T, areDoubted bool) {
 func TestEveryInstallUsesTheDiskOfTheRecord(t *testing.T) {
 	t.Parallel()
 	for pathName, path := range reviewPaths {
-		if pathName == "erase" || pathName == "pool" {
-			continue // they erase every disk
+		if pathName == "erase" || pathName == "pool" || pathName == "raid" {
+			continue // they install nothing
 		}
 		for _, disk := range []string{"LARGE0", "largest"} {
 			t.Run(pathName+"/"+disk, func(t *testing.T) {

@@ -134,6 +134,7 @@ func Faults() []Fault {
 		{"raid-unauthorized", "RAID: rejects volume changes with 401"},
 		{"raid-job-fails", "RAID: fails a volume's job (Dell)"},
 		{"raid-job-hangs", "RAID: does not finish a volume's job (Dell)"},
+		{"raid-job-hidden", "RAID: shows a volume's job only after 15 s (Dell)"},
 		{"raid-job-stays", "RAID: fails to delete a job (Dell)"},
 
 		{"suite-3-only", "IPMI: supports only cipher suite 3"},

@@ -20,6 +20,7 @@ type raidJob struct {
 	change volumeChange
 	staged bool
 	state  string // Scheduled, Running, Completed or Failed
+	queued time.Time
 	ends   time.Time
 }
 
@@ -49,7 +50,7 @@ func (b *BMC) queueRAIDJob(header http.Header, change volumeChange, applyTime st
 	case !slices.Contains(b.applyTimes(), applyTime):
 		return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The apply time is not supported.")
 	}
-	job := &raidJob{id: fmt.Sprintf("JID_%012d", change.request+1), change: change, staged: true, state: "Scheduled"}
+	job := &raidJob{id: fmt.Sprintf("JID_%012d", change.request+1), change: change, staged: true, state: "Scheduled", queued: time.Now()}
 	if applyTime == "Immediate" {
 		job.staged = false
 		job.state = "Running"
@@ -109,6 +110,9 @@ func (b *BMC) raidJobResource(at string) object {
 		return nil
 	}
 	job := b.storage.jobs[i]
+	if b.has("raid-job-hidden") && time.Since(job.queued) < 15*time.Second {
+		return nil
+	}
 	shown := map[string]struct{ taskState, message string }{
 		"Scheduled": {"Starting", "Task successfully scheduled."},
 		"Running":   {"Running", "Job in progress."},
