@@ -181,7 +181,7 @@ func TestAnInstallerAndASecondUsedDisk(t *testing.T) {
 	r.wantRefusal("--erase-data", append(install, "--profile", "unbound", "--confirm", "2")...)
 	r.wantStartsOnEach(0)
 	r.run(r.lpmos(append(install, "--profile", "bound", "--confirm", "1")...))
-	r.run(r.lpmos(append(reinstall, "--erase-data", "--confirm", "1")...))
+	r.run(r.lpmos(append(reinstall, "--confirm", "1")...))
 	r.wantStartsOnEach(2)
 	if r.diskHash("sim0-2.raw") != before {
 		t.Fatal("the bound installer changed the second disk")
@@ -232,7 +232,7 @@ func TestAnInstallerOnAMachineThatBootsItsDiskFirstWithoutABMC(t *testing.T) {
 		}
 	}
 
-	r.run(r.lpmos("reinstall", name, "--next-boot", "--any-contents", "--erase-data", "--confirm", "1"))
+	r.run(r.lpmos("reinstall", name, "--next-boot", "--any-contents", "--confirm", "1"))
 	netbootByHand()
 	r.await("the old OS boots after the agent", func() bool { return r.fleet.count(sim.OSStartedLine) == 2 })
 	r.wantStartsOnEach(1)
@@ -252,7 +252,7 @@ func TestAReinstallIsShownWhileItsInstallerRuns(t *testing.T) {
 	r := newInstallerRack(t, oneNode, 1)
 	r.installAll()
 	r.run(r.lpmos("machine", "set", r.simName(0), "--label", "sim=silent"))
-	r.run(r.lpmos(r.rollOutArgs("--any-contents", "--erase-data")...))
+	r.run(r.lpmos(r.rollOutArgs("--any-contents")...))
 	r.await("the second installer starts", func() bool { return r.starts()[0] == 2 })
 	r.run(r.lpmos("machine", "show", r.simName(0)))
 	r.expect(r.lpmos("task", "show", r.simName(0)), 0, "installing")
