@@ -87,7 +87,7 @@ async function mirrorsForTheRack(page) {
   assert.ok(await page.isDisabled(go), 'the count is that of the drives');
   await page.fill('#count', '24');
   await look(page, 'review-many');
-  await press(page, 'Create volumes');
+  await press(page, /^Create volumes/);
   await page.waitForSelector('dialog', { state: 'detached' });
   await look(page, 'list');
   await page.locator('tr[data-key]', { hasText: 'ready to install' }).nth(11).waitFor();
