@@ -261,3 +261,34 @@ func checkJob(t *rapid.T, s *State, m *Machine) {
 		t.Fatalf("machine %s is being started, and its BMC may hold withdrawn job %+v", m.ID, j)
 	}
 }
+
+// bmcJobsInLog has a RAID job that is done, one that is withdrawn, and a BIOS job with its reboot.
+func bmcJobsInLog(r *rig, do func(Body)) {
+	const id = "m777"
+	machine := func() *Machine { return r.machine(id) }
+	note := func(n NoteBMCJob) {
+		n.MachineID, n.JobID, n.From, n.BootID = id, machine().BMCJob.ID, machine().BMCJob.Stage, machine().BootID
+		do(n)
+	}
+	approve := func(jobID string, serials ...string) {
+		b := mirrorApproval(id, jobID, serials...)
+		b.OverCap = true
+		do(b)
+		note(NoteBMCJob{To: JobStaged})
+	}
+	do(rackReport(777, sda()))
+	do(PutBMC{MachineID: id, Address: new("10.0.9.77")})
+	do(NotePower{MachineID: id, Seq: machine().Power.Seq, Term: r.s.Leader().Term, Step: PowerDone,
+		Reading: PowerReading{State: PowerOn, Verified: true}})
+	approve("j1", "A", "B")
+	note(NoteBMCJob{To: JobBooting, Applied: true})
+	note(NoteBMCJob{To: JobDone})
+	approve("j2", "C", "D")
+	note(NoteBMCJob{To: JobBooting, BMCTask: "/tasks/1", DrivesChanged: true})
+	do(AskPower{MachineID: id, Action: PowerCycle}) // refused
+	do(CancelBMCJob{MachineID: id, Force: true})
+	change := biosJob(ChangeRestart)
+	change.MachineID = id
+	do(change)
+	note(NoteBMCJob{To: JobBooting, States: []string{"pending"}, PowerAction: PowerCycle})
+}

@@ -20,7 +20,7 @@ func TestEveryCommandAppliesToWhatWasShown(t *testing.T) {
 		"start_install", "finish_install", "lapse_approval", "lapse_boot", "take_boot", "note_power", "note_turn",
 		"note_bmc_account", "lapse_bmc_account", "note_storage", "note_system_boot", "note_fast_boot", "move_bmc",
 		"expire_allocation", "erase_returned", "note_lost_cables", "extend_lease", "end_lease",
-		"learn_bootloader", "retry_bootloader", "note_disk_loop", "put_recovery_key",
+		"learn_bootloader", "retry_bootloader", "note_disk_loop", "put_recovery_key", "note_raid", "note_bmc_job",
 		// These edit records, and neither interrupt a machine nor write to it.
 		"assign_address", "put_bmc", "ask_bmc_account", "accept_hardware", "accept_storage", "release_hold", "end_ticket",
 		"complete_allocation", "note_recovery_key_read",
