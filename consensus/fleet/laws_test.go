@@ -26,7 +26,7 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 				continue
 			}
 			if p.Name == "answers" && imported == "github.com/lpmos/lpmos/agent/plain/lazyregexp" {
-				continue // rules call only Check and Keys, whose one pattern is plain ASCII
+				continue // no rule calls it, which TheBorder would show
 			}
 			if places := p.ImportPos[imported]; len(places) == 1 && places[0].Filename == onlyInFile[imported] {
 				continue

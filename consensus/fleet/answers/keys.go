@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
-
 	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 )
 
