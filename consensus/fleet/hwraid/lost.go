@@ -35,11 +35,16 @@ func (s Storage) LostSince(previous Storage, lost []LostDrive) []LostDrive {
 }
 
 // ClearsFaultsBlindly reports whether the reading only seems to end a fault of the previous one, because it says
-// nothing about the part's health or lists no controller at all. A BMC answers like that after it has restarted.
+// nothing about the part's health, or lists no controller or an empty one. A BMC answers like that after it has
+// restarted. A reading with a new fault always counts, or one silent drive would hide all later failures.
 func (s Storage) ClearsFaultsBlindly(previous Storage) bool {
-	isEmpty := len(s.Controllers) == 0
+	if s.hasNewFault(previous) {
+		return false
+	}
 	for _, was := range previous.Controllers {
 		c := s.ControllerByID(was.ID)
+		hasLostAllDrives := c.ID != "" && len(c.Drives)+len(c.Volumes) == 0 && len(was.Drives) > 1
+		isEmpty := len(s.Controllers) == 0 || hasLostAllDrives
 		for _, old := range was.Drives {
 			d := c.DriveByID(old.ID)
 			isReplaced := d.ID == "" || (d.Serial != "" && d.Serial != old.Serial)
@@ -55,4 +60,13 @@ func (s Storage) ClearsFaultsBlindly(previous Storage) bool {
 		}
 	}
 	return false
+}
+
+func (s Storage) hasNewFault(previous Storage) bool {
+	return slices.ContainsFunc(s.Controllers, func(c Controller) bool {
+		was := previous.ControllerByID(c.ID)
+		isNewDriveFault := func(d Drive) bool { return d.Health.IsFault() && d.Health != was.DriveByID(d.ID).Health }
+		isNewVolumeFault := func(v Volume) bool { return v.Health.IsFault() && v.Health != was.VolumeByID(v.ID).Health }
+		return slices.ContainsFunc(c.Drives, isNewDriveFault) || slices.ContainsFunc(c.Volumes, isNewVolumeFault)
+	})
 }
