@@ -3,6 +3,7 @@ package bmc
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"path"
@@ -12,8 +13,12 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 )
 
-// maxStorageReads bounds the resources and collections of one reading. A usual server has 20 to 60.
-const maxStorageReads = 400
+const (
+	// maxStorageReads bounds the resources and collections of one reading. A usual server has 20 to 60.
+	maxStorageReads = 400
+	// maxStorageBytes bounds the resources together, because a reading keeps them in memory.
+	maxStorageBytes = 8 << 20
+)
 
 // controllerLinks says where a controller's parts were at the last reading of this session.
 type controllerLinks struct {
@@ -28,6 +33,7 @@ type controllerLinks struct {
 type storageWalk struct {
 	*redfishSession
 	reads int
+	bytes int
 	found hwraid.Storage
 	links map[string]controllerLinks // by Controller.ID
 }
@@ -85,16 +91,17 @@ func errStorageStarting() error {
 }
 
 func (w *storageWalk) addStorage(ctx context.Context, storage storagePart) error {
-	adapters := storage.StorageControllers
-	if len(adapters) == 0 {
-		var err error
-		if adapters, err = w.readCollection(ctx, storage.Controllers); err != nil {
+	var adapter storagePart
+	if inline := decodedAs[[1]*storagePart](storage.StorageControllers)[0]; inline != nil {
+		adapter = *inline
+	} else {
+		adapters, err := w.readCollection(ctx, storage.Controllers)
+		if err != nil {
 			return err
 		}
-	}
-	var adapter storagePart
-	if len(adapters) > 0 {
-		adapter = adapters[0]
+		if len(adapters) > 0 {
+			adapter = adapters[0]
+		}
 	}
 	if storage.Status.State == "Starting" || adapter.Status.State == "Starting" {
 		return errStorageStarting()
@@ -210,7 +217,13 @@ func (w *storageWalk) readPart(ctx context.Context, link string) (part storagePa
 	if err := w.countRead(); err != nil {
 		return part, false, err
 	}
-	err = w.getInto(ctx, link, &part)
+	var body json.RawMessage
+	err = w.getInto(ctx, link, &body)
+	w.bytes += len(body)
+	if w.bytes > maxStorageBytes {
+		return part, false, errTooMuchStorage()
+	}
+	part = decodedAs[storagePart](body)
 	part.path = link
 	if isAbsent(err) {
 		return part, false, nil
@@ -265,8 +278,8 @@ func (w *storageWalk) countRead() error {
 }
 
 func errTooMuchStorage() error {
-	return &Error{Kind: KindRefused, Text: fmt.Sprintf("the BMC lists more than %d storage resources", maxStorageReads),
-		Hint: "Monitor this machine's drives with the vendor's tools."}
+	return &Error{Kind: KindRefused, Hint: "Monitor this machine's drives with the vendor's tools.",
+		Text: fmt.Sprintf("the BMC's storage resources exceed the limit of %d resources or %d MiB", maxStorageReads, maxStorageBytes>>20)}
 }
 
 func pathsOf(links []link) (paths []string) {

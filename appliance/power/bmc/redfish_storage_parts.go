@@ -31,7 +31,7 @@ type storagePart struct {
 	// Storage and StorageController
 	Controllers, Volumes link
 	Drives               []link
-	StorageControllers   []storagePart
+	StorageControllers   json.RawMessage // only the first is decoded, because a long list would take gigabytes
 	SupportedRAIDTypes   []string
 	FirmwareVersion      json.RawMessage // a string, or an object in SmartStorage
 

@@ -145,6 +145,16 @@ func TestStorageVolumes(t *testing.T) {
 	}
 }
 
+func TestStorageUsesTheFirstInlineController(t *testing.T) {
+	t.Parallel()
+	for list, want := range map[string]string{`[{"Model":"930-8i"},{"Model":"other"},{}]`: "930-8i", `[]`: "MR416i", `7`: "MR416i"} {
+		tree := mirrorTree().with("/st/A", `{"Controllers":</st/A/c>,"Drives":[</ch/2>],"StorageControllers":`+list+`}`)
+		if got := readTree(t, tree).Model; got != want {
+			t.Errorf("%s: got model %q, want %q", list, got, want)
+		}
+	}
+}
+
 func smartTree() storageTree {
 	return mirrorTree().with(
 		"/sys", `{"PowerState":"On","Storage":</st>,"Oem":{"Hpe":{"Links":{"SmartStorage":</ss/>}}}}`,
@@ -177,7 +187,9 @@ func TestStorageIsNeverPartial(t *testing.T) {
 	for i := range maxStorageReads {
 		many = append(many, fmt.Sprintf("</ch/x%d>", i))
 	}
+	half := `{"Name":"` + strings.Repeat("x", maxStorageBytes/2) + `"}`
 	for name, tree := range map[string]storageTree{
+		"huge":       mirrorTree().with("/ch/2", half, "/ch/3", half),
 		"unlicensed": mirrorTree().with("/ch/3", "403"),
 		"failing":    mirrorTree().with("/st/A/v", "500"),
 		"not JSON":   mirrorTree().with("/ch/3", "starting"),
