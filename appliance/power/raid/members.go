@@ -37,14 +37,10 @@ func diskOf(m *fleet.Machine, s hwraid.Storage, change hwraid.Change, drive hwra
 	}
 	if change.Action == hwraid.Delete {
 		var volumes []hwraid.Volume
-		var deleted hwraid.Volume
 		for _, c := range s.Controllers {
 			volumes = append(volumes, c.Volumes...)
-			i := slices.IndexFunc(c.Volumes, func(v hwraid.Volume) bool { return v.ID == change.Volume })
-			if c.ID == change.Controller && i >= 0 {
-				deleted = c.Volumes[i]
-			}
 		}
+		deleted := s.ControllerByID(change.Controller).VolumeByID(change.Volume)
 		return checkup.VolumeDisk(deleted, volumes, m.Inventory.Disks)
 	}
 	for i, disk := range m.Inventory.Disks {

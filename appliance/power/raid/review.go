@@ -89,12 +89,7 @@ func checkController(ctx context.Context, editor bmc.VolumeEditor, change hwraid
 }
 
 func describe(s hwraid.Storage, change hwraid.Change) string {
-	controller := change.Controller
-	for _, c := range s.Controllers {
-		if c.ID == change.Controller {
-			controller = cmp.Or(c.Model, c.ID)
-		}
-	}
+	controller := cmp.Or(s.ControllerByID(change.Controller).Model, change.Controller)
 	if change.Action == hwraid.Delete {
 		return "delete volume " + change.Volume + " on " + controller
 	}
