@@ -24,6 +24,11 @@ type storageSchedule struct {
 
 // pollStorage reads the drives if that is due. A failure changes nothing, and is shown when a user asks for a reading.
 func (j *job) pollStorage(ctx context.Context) {
+	canStore := false
+	j.Cluster.View(func(s *fleet.State) { canStore = s.Level() >= fleet.LevelHistory })
+	if !canStore {
+		return
+	}
 	now := time.Now()
 	current := storageSchedule{source: j.m.RAIDSource(), health: j.status.Health, next: now}
 	isQuiet := j.m.RAID != nil && len(j.m.RAID.Faults()) == 0 && current.health == "OK"

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 )
 
 func TestOnlyAMachineWithoutAnOSLeavesItsBootLoopForTheAgent(t *testing.T) {
@@ -42,5 +43,19 @@ func TestOnlyAMachineWithoutAnOSLeavesItsBootLoopForTheAgent(t *testing.T) {
 		wantSame(t, name+": the loop is noted", r.s.DiskLoopToNote(mac1) != nil, c.want == BootAgent)
 		r.must(NoteDiskLoop{MachineID: "m1"})
 		wantSame(t, name+": boot after the loop", r.s.Boot(mac1).Action, c.want)
+	}
+}
+
+func TestABootLoopEndsInTheAgentIfTheBMCListsNoVolume(t *testing.T) {
+	t.Parallel()
+	for use, want := range map[hwraid.Use]BootAction{hwraid.Unused: BootAgent, hwraid.Foreign: BootLocal, hwraid.Member: BootLocal} {
+		r, found := switched(t), report("boot-2")
+		found.Inventory.Disks = nil
+		found.Inventory.Hidden = []wire.HiddenStorage{{Kind: wire.HiddenRAID, Name: "PERC", Driver: "megaraid_sas"}}
+		r.must(found, NoteDiskLoop{MachineID: "m1"})
+		wantSame(t, "boot without a reading", r.s.Boot(mac1).Action, BootLocal)
+		storage := hwraid.Storage{Controllers: []hwraid.Controller{{ID: "c0", Drives: []hwraid.Drive{{ID: "0", Use: use}}}}}
+		r.must(NoteRAID{MachineID: "m1", Source: r.machine("m1").RAIDSource(), Storage: storage})
+		wantSame(t, "boot with a drive that is "+string(use), r.s.Boot(mac1).Action, want)
 	}
 }

@@ -43,7 +43,7 @@ func (s *Server) collectNotices(ctx context.Context, d *batchDraft) {
 			m, t := row.machine, row.task
 			row.isOutdated = row.isOutdated || (t.Approval == nil && predatesRestore(m, restore))
 			row.notices = slices.Concat(replacementNotices(row.replaces), nextBootNotices(m, t), row.warnings,
-				s.firstApprovalNotices(t))
+				s.firstApprovalNotices(t), view.BMCJobNotices(m, t.PlanHash))
 			if t.Problem == "" {
 				row.notices = append(row.notices, view.RetryNotices(st, m, t)...)
 			}
@@ -61,7 +61,7 @@ func machineNotices(m *fleet.Machine, restore *types.LostChanges) []types.Notice
 	if m == nil {
 		return nil
 	}
-	notices := append(view.TroubleNotices(m), view.BMCJobNotices(m)...)
+	notices := view.TroubleNotices(m)
 	if m.IDConflict != "" {
 		text := "machine " + m.Name + " has an ID conflict, so this may be the wrong hardware: " + fleet.DisplayText(m.IDConflict)
 		notices = append(notices, view.Notices(types.NoticeDanger, "ID conflict", text)...)

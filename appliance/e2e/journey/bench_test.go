@@ -164,6 +164,6 @@ func (r *rack) serve(handler http.Handler) string {
 	}))
 	server := &http.Server{Handler: handler}
 	go server.Serve(listener)
-	r.t.Cleanup(func() { server.Close() })
+	r.t.Cleanup(func() { _ = server.Close() })
 	return "http://" + listener.Addr().String()
 }

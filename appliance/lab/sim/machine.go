@@ -47,13 +47,14 @@ type machine struct {
 	rng   *rand.Rand
 	hw    hardware
 
-	install bool
-	powered time.Time
-	cameUp  bool // the system on its disk has reported
-	hostKey string
-	pxeOff  atomic.Bool // in its BIOS settings
-	hung    atomic.Bool
-	volumes atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
+	install    bool
+	powered    time.Time
+	cameUp     bool // the system on its disk has reported
+	hostKey    string
+	pxeOff     atomic.Bool // in its BIOS settings
+	hung       atomic.Bool
+	volumes    atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
+	rebootRAID func() time.Duration            // likewise
 
 	installerStarts int
 
@@ -114,6 +115,9 @@ func (m *machine) run(ctx context.Context, netboot bool) {
 		err := m.boot(ctx, netboot)
 		netboot = netboot && err != nil // as firmware with PXE retries enabled
 		m.card.off()
+		if ctx.Err() == nil && m.rebootRAID != nil {
+			_ = plain.Sleep(ctx, m.rebootRAID()) // the loop checks ctx
+		}
 		if err == nil || ctx.Err() != nil {
 			continue
 		}

@@ -36,6 +36,7 @@ func RAIDSerial(number, bay int) string { return fmt.Sprintf("SIMR%05d%c", numbe
 // addRAID gives the machine a RAID controller without volumes, and its BMC the drives.
 func (m *machine) addRAID(config *bmcsim.Config) {
 	raid := &bmcsim.RAID{JobTime: raidJobTime, OnChange: func(volumes []bmcsim.Volume) { m.volumes.Store(&volumes) }}
+	raid.OnStart = func(reboot func() time.Duration) { m.rebootRAID = reboot }
 	for bay := range RAIDSSDs + RAIDHDDs {
 		drive := bmcsim.Drive{Serial: RAIDSerial(m.n, bay), Bytes: soldAs(8)}
 		if bay >= RAIDSSDs {

@@ -241,7 +241,7 @@ func TestAStagedVolumeJobCanBeDeleted(t *testing.T) {
 		r := newVolumeRig(t, bmcsim.Dell, bmcsim.RAID{Staged: true, BMCModel: model, BMCVersion: version})
 		uri := r.send(r.mirror())
 		must(t, r.SetFaults("raid-job-stays"))
-		expectError(t, r.editor.DeleteVolumeJob(t.Context(), uri), KindRefused, "delete the RAID job")
+		_ = expectError(t, r.editor.DeleteVolumeJob(t.Context(), uri), KindRefused, "delete the RAID job")
 		must(t, r.SetFaults())
 		must(t, r.open(t).(VolumeEditor).DeleteVolumeJob(t.Context(), uri)) // as a new leader would
 		must(t, r.editor.DeleteVolumeJob(t.Context(), uri))
@@ -260,8 +260,8 @@ func TestARunningVolumeJobBlocksAPowerOff(t *testing.T) {
 	if e := expectError(t, r.driver.Check(t.Context(), Off), KindBusy, "RAID job"); !IsBIOSJob(e) || !e.Advisory {
 		t.Errorf("got %+v, want a job that reboots wait for, and that --hard overrides", e)
 	}
-	expectError(t, r.editor.DeleteVolumeJob(t.Context(), uri), KindBusy, "has started")
-	expectError(t, r.refusal(r.mirror()), KindBusy, "running a job")
+	_ = expectError(t, r.editor.DeleteVolumeJob(t.Context(), uri), KindBusy, "has started")
+	_ = expectError(t, r.refusal(r.mirror()), KindBusy, "running a job")
 
 	must(t, r.SetFaults("raid-job-fails"))
 	if job := r.expectJob(uri, JobFailed, false); job.Message != "Job failed" {
@@ -306,7 +306,7 @@ func TestVolumeChangesThatAreRefusedBeforehand(t *testing.T) {
 			if c.kind == "" {
 				c.kind = KindRefused
 			}
-			expectError(t, r.refusal(change), c.kind, c.words)
+			_ = expectError(t, r.refusal(change), c.kind, c.words)
 			r.expectRequests("")
 		})
 	}

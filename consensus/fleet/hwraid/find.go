@@ -13,6 +13,18 @@ func find[T any](list []T, matches func(T) bool) (found T) {
 	return found
 }
 
+// IsUnconfigured reports whether there are drives, and no controller uses any of them.
+func (s Storage) IsUnconfigured() bool {
+	hasDrives := false
+	for _, c := range s.Controllers {
+		if len(c.Volumes) > 0 || slices.ContainsFunc(c.Drives, func(d Drive) bool { return d.Use != Unused }) {
+			return false
+		}
+		hasDrives = hasDrives || len(c.Drives) > 0
+	}
+	return hasDrives
+}
+
 // ControllerByID returns a controller without an ID if there is none.
 func (s Storage) ControllerByID(id string) Controller {
 	return find(s.Controllers, func(c Controller) bool { return c.ID == id })

@@ -83,10 +83,14 @@ func jobProblem(m *fleet.Machine) string {
 	return ""
 }
 
-// BMCJobNotices names an open job, because the next boot carries it out or ends it.
-func BMCJobNotices(m *fleet.Machine) []types.Notice {
+// BMCJobNotices names an open job, because the next boot carries it out or ends it. planHash is that of
+// the review, which may be the job's own.
+func BMCJobNotices(m *fleet.Machine, planHash string) []types.Notice {
+	if m == nil {
+		return nil
+	}
 	switch j := m.BMCJob; {
-	case !j.IsOpen():
+	case !j.IsOpen() || (j.RAID != nil && j.PlanHash == planHash):
 		return nil
 	case j.BIOS != nil:
 		return Warnings("BIOS changes are pending", jobSubject(j)+" takes effect at the next boot, and may use up the network boot override")

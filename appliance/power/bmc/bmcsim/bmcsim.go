@@ -111,6 +111,13 @@ func New(config Config) *BMC {
 	b.ipmi = newIPMI(config)
 	_ = b.SetFaults() // only an unknown name fails
 	b.initStorage()
+	if config.RAID != nil && config.RAID.OnStart != nil {
+		config.RAID.OnStart(func() time.Duration {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return b.startStagedRAIDJob(0)
+		})
+	}
 	return b
 }
 

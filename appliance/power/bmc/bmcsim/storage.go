@@ -17,6 +17,8 @@ type RAID struct {
 	BMCModel, BMCVersion string
 	// OnChange, if set, gets all volumes at the start and after every change. It must not call the BMC.
 	OnChange func([]Volume)
+	// OnStart, if set, gets the function to call when the host reboots by itself. That returns how long the POST takes.
+	OnStart func(reboot func() time.Duration)
 }
 
 // RAIDVendors lists the vendors whose RAID controllers are simulated.
