@@ -216,7 +216,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			w.cancel, polls = nil, polls-weight
 			w.cleanedDrive, w.storage, w.watch = j.cleanedDrive, j.storage, j.watch
 			if r := m.Power.Request; r != nil && r.Action == fleet.PowerStatus && j.awaitsFirstStorage() {
-				w.nextPoll = time.Now().Add(c.waits.firstStorage)
+				w.nextPoll = time.Now().Add(min(c.waits.firstStorage, c.waits.poll))
 			}
 		})
 	}

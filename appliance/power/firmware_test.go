@@ -12,7 +12,7 @@ import (
 
 func TestPollsFollowAFirmwareUpdate(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1, func(c *Controller) { c.waits.poll, c.waits.firstStorage = 20*time.Millisecond, 0 })
+	r := newRig(t, 1, func(c *Controller) { c.waits.poll = 20 * time.Millisecond })
 	h := r.add(bmc.Redfish, true, "old-firmware")
 	await := func(want fleet.FirmwareVersions) {
 		t.Helper()

@@ -77,7 +77,7 @@ func TestPollsFollowAFailedDrive(t *testing.T) {
 	var spy storageSpy
 	r := newRig(t, 1, func(c *Controller) {
 		spy.watch(c)
-		c.waits.poll, c.waits.firstStorage = 10*time.Millisecond, 0
+		c.waits.poll = 10 * time.Millisecond
 	})
 	h := r.addMirror()
 	r.Until("the first reading", func() bool { return r.machine(h).RAID != nil })
@@ -109,9 +109,7 @@ func TestPollsFollowAFailedDrive(t *testing.T) {
 
 func TestDrivesAreReadAgainAfterTheInterval(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, 1, func(c *Controller) {
-		c.waits.poll, c.waits.storage, c.waits.firstStorage = 10*time.Millisecond, 50*time.Millisecond, 0
-	})
+	r := newRig(t, 1, func(c *Controller) { c.waits.poll, c.waits.storage = 10*time.Millisecond, 50*time.Millisecond })
 	h := r.addMirror()
 	r.Until("the first reading", func() bool { return r.machine(h).RAID != nil })
 	h.SetDrive(0, bmcsim.Drive{Serial: "NEW", Bytes: 1 << 40})

@@ -24,6 +24,12 @@ var doneByThePage = map[string][2]string{
 	"install":   {"review/subjects.js", "api.createBatch("},
 	"reinstall": {"batch/settings.js", "own_settings"},
 
+	"machine bios":        {"bmc/bios.js", "call('POST'"},
+	"machine cancel-job":  {"machine/bmc_job.js", "/bmc-job?"},
+	"machine raid":        {"bmc/raid.js", "'/raid-readings'"},
+	"machine raid create": {"review/raid.js", "'/raid-changes'"},
+	"machine raid delete": {"review/raid.js", "'/raid-changes'"},
+
 	"batch approve": {"review/subjects.js", "api.approveBatch("},
 	"batch cancel":  {"batch/cancel.js", "api.cancelBatch("},
 	"batch reject":  {"batch/batch.js", "api.rejectBatch("},

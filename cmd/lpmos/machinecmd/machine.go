@@ -260,7 +260,7 @@ func showMachine(w io.Writer, m types.Machine) {
 			cli.Row(w, "DISKS", warning)
 		}
 	}
-	showCheckup(w, m.Checkup)
+	showCheckup(w, m.Checkup, m.DiskWarnings)
 	showTimeline(w, m)
 }
 

@@ -236,8 +236,9 @@ func age(then, now time.Time) string {
 	}
 }
 
-// showCheckup is the part of machine show about health and cables. c may be nil.
-func showCheckup(w io.Writer, c *types.Checkup) {
+// showCheckup is the part of machine show about health and cables. c may be nil. It does not repeat the
+// findings that were already shown.
+func showCheckup(w io.Writer, c *types.Checkup, shown []string) {
 	if c == nil || len(c.Lines)+len(c.Cells.Findings) == 0 {
 		return
 	}
@@ -253,6 +254,8 @@ func showCheckup(w io.Writer, c *types.Checkup) {
 		cli.Row(w, " ", line.Part+": "+line.Text)
 	}
 	for _, finding := range c.Cells.Findings {
-		cli.Row(w, "FINDING", finding)
+		if !slices.Contains(shown, finding) {
+			cli.Row(w, "FINDING", finding)
+		}
 	}
 }
