@@ -81,7 +81,8 @@ func validate(t *testing.T, name, text string) {
 		run("late.sh", late, "sh", "-n", "late.sh")
 	case "ks.cfg":
 		if _, err := exec.LookPath("ksvalidator"); err != nil {
-			t.Skip("needs pykickstart's ksvalidator, which Debian does not package")
+			t.Log("only LPMOS's own checks ran, because Debian does not package pykickstart's ksvalidator")
+			return
 		}
 		for _, version := range []string{"RHEL8", "RHEL9", "RHEL10", "F42"} {
 			run(name, text, "ksvalidator", "--version", version, name)
