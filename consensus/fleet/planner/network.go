@@ -47,10 +47,14 @@ func networkFor(set settings.Settings, m *planning.Machine, img *planning.Image)
 		}
 		return carried.plan(m, img)
 	}
-	if set.Network == nil || m.Inventory == nil {
+	form := set.Network
+	if form == nil && set.NetworkConfig == "" && m.IPv6Only {
+		form = &settings.NetworkForm{} // only for this plan: the task's settings stay as they were given
+	}
+	if form == nil || m.Inventory == nil {
 		return p, nil
 	}
-	return planNetwork(set.Network, m, img)
+	return planNetwork(form, m, img)
 }
 
 // checkNetwork refuses a form or file for which the machine lacks an address. The machine need not have reported.
@@ -75,7 +79,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 	macs, nics := make([][]string, len(networks)), make([][]wire.NIC, len(networks))
 	for place, n := range networks {
 		if place == 0 && len(n.Cards) == 0 {
-			n.Cards = []string{cmp.Or(m.AddressCard, "boot")}
+			n.Cards = []string{defaultNIC(f, m)}
 		}
 		nics[place], err = findCards(m, n.Cards)
 		if err != nil {
@@ -86,6 +90,9 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 	addressing, err := addressingOf(f, m)
 	if err != nil {
 		return p, err
+	}
+	if keepsAgentAddress(f, m) && slices.Contains(macs[0], m.AgentMAC) {
+		p.keepAgentAddress(&addressing[0], m)
 	}
 	trunks, err := settings.FindTrunks(networks, macs)
 	if err != nil {
@@ -99,7 +106,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 	if f.Static && f.Gateway != settings.None && !p.hasDefaultRoute() {
 		p.warnings = append(p.warnings, found("no_gateway"))
 	}
-	if f.HasIPv6() && !slices.ContainsFunc(p.links, hasIPv4) {
+	if f.HasIPv6() && m.AgentIPv6 == "" && !slices.ContainsFunc(p.links, hasIPv4) {
 		p.warnings = append(p.warnings, found("cannot_report_over_ipv6"))
 	}
 	if (f.Static || f.OnlyIPv6()) && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {

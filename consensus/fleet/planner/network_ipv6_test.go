@@ -48,3 +48,52 @@ func TestTheFormTakesIPv6(t *testing.T) {
 		}
 	}
 }
+
+const agentIPv6 = "2001:db8:1:0:5054:ff:fe12:3456"
+
+func TestTheOSKeepsTheAgentsAddressWithoutIPv4(t *testing.T) {
+	t.Parallel()
+	const kept = "    accept-ra: true\n    addresses: [\"" + agentIPv6 + "/64\"]\n    dhcp4: false"
+	ipv6Only := func(f *settings.NetworkForm) { f.IPv6 = &settings.FormIPv6{Only: true} }
+	for name, c := range map[string]struct {
+		form         func(*settings.NetworkForm)
+		file         string
+		dualStack    bool
+		keeps, warns bool
+	}{
+		"no settings":      {keeps: true},
+		"only DNS servers": {form: func(f *settings.NetworkForm) { f.DNS = []string{"2001:db8::53"} }, keeps: true},
+		"a bond":           {form: func(f *settings.NetworkForm) { f.Cards, f.Bond = []string{"boot"}, "802.3ad" }, keeps: true},
+		"DHCP":             {form: func(f *settings.NetworkForm) { f.DHCP = true }, warns: true},
+		"static IPv4":      {form: func(f *settings.NetworkForm) { f.Static = true }, warns: true},
+		"a VLAN":           {form: func(f *settings.NetworkForm) { f.VLAN = 7 }, warns: true},
+		"static IPv6":      {form: ipv6Only},
+		"a file with DHCP": {file: "{version: 2, ethernets: {a: {dhcp4: true}}}", warns: true},
+		"a file with IPv6": {file: `{version: 2, ethernets: {a: {addresses: ["2001:db8:1::5/64"]}}}`},
+
+		"dual stack":                   {dualStack: true},
+		"dual stack, with static IPv6": {dualStack: true, form: ipv6Only},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPairing()
+			p.Machine.AgentIPv6, p.Machine.IPv6Only = agentIPv6, !c.dualStack
+			p.Machine.Address, p.Machine.Address6 = "10.0.0.5/24", "2001:db8:1::5"
+			p.Settings.NetworkConfig = c.file
+			if c.form != nil {
+				p.Settings.Network = &settings.NetworkForm{}
+				c.form(p.Settings.Network)
+			}
+			plan, said := p.plan()
+			if !plan.Installs() {
+				t.Fatalf("refused: %s", said)
+			}
+			config := plan.FirstBoot.NetworkConfig
+			if strings.Contains(config, kept) != c.keeps || HasAgentAddress(&plan, agentIPv6) != c.keeps {
+				t.Errorf("want the agent's address: %v, got\n%s", c.keeps, config)
+			}
+			if strings.Contains(said, "report its first boot") != c.warns {
+				t.Errorf("want a warning: %v, got %s", c.warns, said)
+			}
+		})
+	}
+}

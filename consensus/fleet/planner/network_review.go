@@ -17,6 +17,7 @@ func explainNetwork(p *wire.Plan, in planning.Input) {
 	present := presentNetwork(m)
 	if present == nil {
 		warnOfUnservedAddress(p, in)
+		warnOfMissingIPv6(p, m)
 		return
 	}
 	u, isSurveyed := uplinkOf(m), m.Inventory.HostNetwork() != nil

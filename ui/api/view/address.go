@@ -80,6 +80,8 @@ func installedAddress(m *fleet.Machine, install *fleet.Task, reported string) st
 		}
 	}
 	switch {
+	case planner.HasAgentAddress(plan, m.AgentIP): // the OS may report from a second address, which SLAAC gave it
+		return m.AgentIP
 	case spec.Network == nil:
 		return addressInConfig(m, plan, reported)
 	case spec.Network.OnlyIPv6():
