@@ -91,6 +91,7 @@ func (c Config) check(lenient bool) error {
 		return &Error{Where: key, Text: fmt.Sprintf(format, args...)}
 	}
 	seen := map[string]bool{}
+	servedOn := map[netip.Prefix]string{}
 	for n, i := range c.Interfaces {
 		key := fmt.Sprintf("interfaces[%d]", n)
 		if i.Name == "" {
@@ -102,6 +103,13 @@ func (c Config) check(lenient bool) error {
 		seen[i.Name] = true
 		if err := i.check(); err != nil {
 			return fault(key, "%s", err)
+		}
+		networks, _ := i.ipv6Networks() // check has validated them
+		for _, network := range networks {
+			if servedOn[network] != "" {
+				return fault(key, "network %s is listed on both %s and %s; keep it on one interface", network, servedOn[network], i.Name)
+			}
+			servedOn[network] = i.Name
 		}
 	}
 	reserved := map[netip.Addr]bool{}

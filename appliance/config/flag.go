@@ -151,11 +151,11 @@ func setReservations(c *Config, v string) error {
 }
 
 // joinLists puts lists together again that were cut at their commas, as in "dns=10.0.0.1,10.0.0.2". An
-// item needs a dot, so that a mistyped setting is not taken for a domain.
+// item needs a dot or a colon, so that a mistyped setting is not taken for a domain.
 func joinLists(parts []string) (joined []string) {
 	for _, part := range parts {
 		item := strings.TrimSpace(part)
-		isItem := strings.Contains(item, ".") && !strings.Contains(item, "=") && !strings.HasPrefix(item, "option.")
+		isItem := strings.ContainsAny(item, ".:") && !strings.Contains(item, "=") && !strings.HasPrefix(item, "option.")
 		last := len(joined) - 1
 		if isItem && last >= 0 && setsList(joined[last]) {
 			joined[last] += "+" + item
@@ -171,6 +171,9 @@ func setsList(setting string) bool {
 	key, value, _ := strings.Cut(strings.TrimSpace(setting), "=")
 	if strings.HasPrefix(key, "option.") {
 		return strings.HasPrefix(value, "ip:")
+	}
+	if key == "ipv6" {
+		return true
 	}
 	if key == "range" {
 		return true // so that the error is about the second range, and not about an unknown setting

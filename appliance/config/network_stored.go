@@ -225,6 +225,13 @@ func (x *NetworkIndex) override(s ServedNetwork, values map[string]string) (Netw
 			return refuse(key, err)
 		}
 	}
+	// The interface's IPv6 networks share only_listed with its primary network.
+	iface := x.file[s.at.iface]
+	liftsOnlyListed := iface.OnlyListed && n.OnlyListed != nil && !*n.OnlyListed
+	if s.IsPrimary() && liftsOnlyListed && len(allValues(iface.IPv6)) > 1 {
+		return refuse("only_listed", fmt.Errorf("this would also let unlisted machines boot on the relayed IPv6 networks of %s; "+
+			"make this change in the configuration file", iface.Name))
+	}
 	if s.Relayed && hasAddress && len(n.Relays) == 0 {
 		return refuse("relays", errors.New("without relays, the node would serve this network directly, "+
 			"because it has an address in the subnet; make this change in the configuration file"))
