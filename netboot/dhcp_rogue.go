@@ -335,7 +335,12 @@ func udpPayload(b []byte, port uint16) (payload []byte, from netip.AddrPort, ok 
 // openUDPTo opens a socket that captures packets to a UDP port, whichever host they are for.
 func openUDPTo(l link, port uint32) (*socket.Raw, error) {
 	// The kernel drops everything else, so that downloads cost nothing here.
-	return openFiltered(l, unix.ETH_P_IP, []bpf.Instruction{
+	return openFiltered(l, unix.ETH_P_IP, udpTo(port))
+}
+
+// udpTo is the filter for IPv4 packets to a UDP port.
+func udpTo(port uint32) []bpf.Instruction {
+	return []bpf.Instruction{
 		bpf.LoadAbsolute{Off: 9, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.IPPROTO_UDP, SkipFalse: 4},
 		bpf.LoadMemShift{Off: 0},
@@ -343,5 +348,5 @@ func openUDPTo(l link, port uint32) (*socket.Raw, error) {
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: port, SkipFalse: 1},
 		bpf.RetConstant{Val: 0xffff},
 		bpf.RetConstant{Val: 0},
-	})
+	}
 }

@@ -111,6 +111,8 @@ func (s *scripts) explainRefusal(mac string, ask scriptRequest) {
 	viaItsRelay := own.IsValid() && own != ask.from && slices.Contains(s.drops.relayed.through(ask.from, s.now()), mac)
 	d := dropped{origin: event.Origin{Source: ask.from}, mac: mac}
 	switch {
+	case ask.from.Is6() && s.leasedTo(ask.from) != mac:
+		s.drops.add("wrong IPv6 address", d)
 	case issuedToIt && (viaItsRelay || looksTranslated(own, ask.from)):
 		s.drops.behindNAT(mac, own, ask.from)
 	case issuedToIt || s.paths.valid(ask.path, mac, ask.from):

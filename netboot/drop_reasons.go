@@ -166,6 +166,48 @@ var dropReasons = map[string]*dropReason{
 		fix:  "reboot the machine. If it happens again, check the nodes' clocks and look for NAT or an HTTP proxy",
 	},
 
+	// IPv6.
+	"unserved IPv6 network": {
+		kind: "unserved-ipv6-network", problem: true, timeline: true,
+		text: "relay {source} forwards DHCPv6 boot requests to {interface} from {subnet}, which is not served",
+		fix:  "add {subnet} to the interface's ipv6 setting in the configuration file, and restart the node",
+	},
+	"no MAC over IPv6": {
+		kind: "no-mac-over-ipv6", problem: true,
+		text: "the MAC address of a client in {network} is unknown, because its link-local address is not made from it",
+		fix:  "enable DHCPv6 option 79 (client link-layer address) on the relay",
+	},
+	"wrong IPv6 address": {
+		kind: "wrong-ipv6-address", problem: true, timeline: true,
+		text: "{source} requested a boot script, but is not the address of that MAC in a served IPv6 network",
+		fix: "remove the boot file from any other DHCPv6 server on that network, exempt traffic to this node from NAT, " +
+			"and list the network in the interface's ipv6 setting",
+	},
+	"not booted over IPv6": {
+		kind: "not-booted-over-ipv6", timeline: true,
+		text: "a client in {network} is left to other servers, because of only_listed or next_server",
+		fix:  "to boot the client, run lpmos machine add NAME --mac MAC, and remove its next_server if it has one",
+	},
+	"iPXE over IPv6": {
+		kind: "ipxe-over-ipv6",
+		text: "a client in {network} runs iPXE, which is answered only over IPv4",
+	},
+	"iPXE without IPv4": {
+		kind: "ipxe-without-ipv4", timeline: true,
+		text: "a client in {network} runs iPXE, which is answered only over IPv4, and {interface} serves only IPv6",
+		fix:  "select the firmware's own IPv6 PXE or HTTP boot entry instead of the NIC's iPXE ROM",
+	},
+	"BIOS without IPv4": {
+		kind: "bios-without-ipv4", timeline: true,
+		text: "a client boots in BIOS mode, which has no PXE over IPv6, and {interface} serves only IPv6",
+		fix:  "select UEFI mode in the firmware setup, or serve IPv4 too with mode: dhcp or mode: proxy",
+	},
+	"UEFI without IPv4": {
+		kind: "uefi-without-ipv4", timeline: true,
+		text: "a client tries to boot over IPv4, and {interface} serves only IPv6",
+		fix:  "if it does not try IPv6 next, enable IPv6 PXE in the firmware setup. It boots faster if IPv6 comes first",
+	},
+
 	// Load.
 	"too many strangers": {
 		kind: "rate-limited", problem: true, timeline: true,

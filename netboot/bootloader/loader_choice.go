@@ -71,10 +71,10 @@ func (l Learned) after(a attempt, d Facts) Learned {
 	return next
 }
 
-// loaderOfFile is empty for a file whose boots are not followed. On arm64, GRUB has iPXE's role.
+// loaderOfFile is empty for a file whose boots are not followed. On arm64 and over IPv6, GRUB has iPXE's role.
 func loaderOfFile(file string) UEFILoader {
 	switch {
-	case file == pxe.LoaderUEFI, file == pxe.LoaderBIOS, file == pxe.LoaderGRUBARM64:
+	case file == pxe.LoaderUEFI, file == pxe.LoaderBIOS, file == pxe.LoaderGRUB, file == pxe.LoaderGRUBARM64:
 		return UEFILoaderIPXE
 	case file == pxe.LoaderUEFI2019, file == pxe.LoaderBIOS2019:
 		return UEFILoaderIPXE2019

@@ -88,6 +88,7 @@ const (
 	EndByNode    End = "by node"    // the node could not read or send, or ended the transfer itself
 
 	EndWrongInterface End = "wrong interface" // its relay sent the request to an interface that does not serve it
+	EndNotOverIPv6    End = "not over IPv6"   // what it is to boot needs GRUB, which has no network there
 )
 
 // NoneSuffix follows pxe.LoaderNone in Event.File. Peers match on it, so it must not change.

@@ -51,10 +51,11 @@ func (l evidence) recent(s event.Event) bool {
 }
 
 // leavesToDisk reports whether firmware was sent to its disk with none.efi, as machines that use GRUB
-// are. The failing request for that file is not recorded. Plain HTTP boot does not count: it also gets
+// are. The failing request for that file is not recorded. Plain HTTP boot over IPv4 does not count: it also gets
 // none.efi when only PXE can start the agent.
 func leavesToDisk(s event.Event) bool {
-	if s.Stage == pxe.StageHTTP && !strings.HasPrefix(s.File, "https://") {
+	isPlainHTTP := s.Stage == pxe.StageHTTP && !strings.HasPrefix(s.File, "https://")
+	if s.End == event.EndNotOverIPv6 || (isPlainHTTP && !s.Addr.Is6()) {
 		return false
 	}
 	switch s.Step {

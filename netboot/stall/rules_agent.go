@@ -84,8 +84,13 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 			Hint: "install at least 512 MB of memory"}, true
 	}
 	if l.seen[i].File == pxe.FileAgent {
+		hint := "check the console. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"
+		if l.seen[i].Addr.Is6() {
+			hint = "check the console. Over IPv6, the agent is not signed for HTTP boot or behind a relay: " +
+				"disable Secure Boot, or boot by PXE on a network that a node is attached to"
+		}
 		return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are Secure Boot, less than 512 MB of memory or a missing NIC driver", quiet),
-			Hint: "check the console. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
+			Hint: hint}, true
 	}
 	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are a kernel hang, less than 512 MB of memory or a missing NIC driver", quiet),
 		Hint: "check the console or a monitor for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up. " +

@@ -29,23 +29,24 @@ func (r round) with(at time.Time) round {
 }
 
 // rounds counts for each entry how often a script, and how often DHCP, sent it to the disk. Offers do
-// not count, nor do replies repeated a moment later, which were retransmissions.
-func (l evidence) rounds() (byScript, byDHCP map[pxe.Stage]round) {
+// not count, nor do replies repeated a moment later, which were retransmissions. Each IP version has its own entries.
+func (l evidence) rounds(ipv6 bool) (byScript, byDHCP map[pxe.Stage]round) {
 	byScript, byDHCP = map[pxe.Stage]round{}, map[pxe.Stage]round{}
 	var entry pxe.Stage // that leads to the next script; empty if its DHCP was not seen
 	for _, s := range l.seen {
 		switch {
 		case !l.recent(s):
-		case s.Step == event.StepScript && s.Action == pxe.BootLocal:
+		case s.Step == event.StepScript && s.Action != pxe.BootLocal:
+			clear(byScript)
+			clear(byDHCP)
+			entry = ""
+		case s.Addr.Is6() != ipv6:
+		case s.Step == event.StepScript:
 			for _, e := range entries {
 				if entry == e || entry == "" {
 					byScript[e] = byScript[e].with(s.At)
 				}
 			}
-			entry = ""
-		case s.Step == event.StepScript:
-			clear(byScript)
-			clear(byDHCP)
 			entry = ""
 		case leavesToDisk(s):
 			r := byDHCP[s.Stage]
@@ -69,10 +70,11 @@ func (l evidence) diskLoop() (event.Stall, bool) {
 	if s, ok := l.dhcp(); ok && s.Stage == pxe.StageSystem && l.since(s) >= againTime {
 		return event.Stall{}, false
 	}
-	byScript, byDHCP := l.rounds()
+	byScript, byDHCP := l.rounds(false)
+	byScript6, byDHCP6 := l.rounds(true)
 	var most round
 	for _, entry := range entries {
-		for _, r := range []round{byScript[entry], byDHCP[entry]} {
+		for _, r := range []round{byScript[entry], byDHCP[entry], byScript6[entry], byDHCP6[entry]} {
 			if r.n > most.n {
 				most = r
 			}

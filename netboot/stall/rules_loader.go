@@ -2,6 +2,7 @@ package stall
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/netboot/event"
@@ -52,7 +53,7 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	why := "the bootloader does not run on this machine"
-	hint := loaderHint(last.File)
+	hint := l.loaderHint(last)
 	if pxe.PlatformOfFile(last.File) == "uefi" {
 		why = "Secure Boot may have blocked the bootloader"
 	}
@@ -152,9 +153,12 @@ func notAskedHint(told event.Event) string {
 // asksProxy reports whether such firmware comes to port 4011 to be told its boot file.
 func asksProxy(s event.Event) bool { return s.Stage == pxe.StagePXE && s.Platform != "bios" }
 
-func loaderHint(file string) string {
+func (l evidence) loaderHint(served event.Event) string {
+	told, _ := l.last(event.StepAck)
+	file := served.File
+	isAfterShim := file == pxe.LoaderGRUB && told.File != file // over IPv6, GRUB is offered without shim at first
 	switch {
-	case pxe.IsShim(file) || file == pxe.LoaderGRUB || strings.HasPrefix(file, pxe.OwnLoaderDir):
+	case pxe.IsShim(file) || isAfterShim || strings.HasPrefix(file, pxe.OwnLoaderDir):
 		return "check the console. If the firmware does not trust Microsoft's \"3rd party UEFI CA\", enable that CA or disable Secure Boot"
 	case file == pxe.LoaderGRUBARM64:
 		return "reboot the machine: the next PXE boot will use the signed " + pxe.LoaderShimARM64 + ". If Secure Boot is off, check the console"
@@ -179,7 +183,7 @@ func (l evidence) loaderLoop() (event.Stall, bool) {
 		if got.started {
 			return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "iPXE starts, but requests no address", Hint: hintIPXEStops}, true
 		}
-		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "the bootloader does not run on this machine", Hint: loaderHint(last.File)}, true
+		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "the bootloader does not run on this machine", Hint: l.loaderHint(last)}, true
 	}
 	return event.Stall{}, false
 }
@@ -227,6 +231,27 @@ func (l evidence) noLoader() (event.Stall, bool) {
 	}
 	return event.Stall{ID: "no-loader", Since: s.At, Text: "this node has no bootloader for " + s.Firmware,
 		Hint: noLoaderHint(s.Firmware)}, true
+}
+
+// notOverIPv6 finds a machine that was refused its boot file, and has not been given a script by another boot entry.
+func (l evidence) notOverIPv6() (event.Stall, bool) {
+	s, _ := l.lastOf(netboots)
+	if s.End != event.EndNotOverIPv6 {
+		return event.Stall{}, false
+	}
+	first := s // firmware that tries all its entries again and again never pauses for long
+	for _, e := range slices.Backward(l.seen) {
+		if e.Step == event.StepScript {
+			break
+		}
+		if e.End == event.EndNotOverIPv6 && l.recent(e) {
+			first = e
+		}
+	}
+	if l.since(first) < loaderTime {
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "not-over-ipv6", Since: first.At, Text: s.Text, Hint: s.Hint}, true
 }
 
 func noLoaderHint(firmware string) string {

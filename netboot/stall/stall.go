@@ -72,7 +72,7 @@ var rules = []func(evidence) (event.Stall, bool){
 	evidence.twoMachines, evidence.behindNAT, evidence.wrongInterface,
 	evidence.agentWaits, evidence.agentSilent, evidence.neverCameUp, evidence.notAdded,
 	evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
-	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
+	evidence.noAddress, evidence.noLoader, evidence.notOverIPv6, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
 	evidence.certificateRefused, evidence.loaderSilent, evidence.ipxeSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
 	evidence.answersNotAsked, evidence.installerSilent,
 }
