@@ -206,8 +206,7 @@ func TestTheBootFileOverIPv6(t *testing.T) {
 			s.fleet.boots(mac6, c.d)
 			msg := solicit6(t, c.shape)
 			if c.arm64 {
-				dhcpv6.WithArchType(iana.EFI_ARM64)(msg)
-				msg.Options.Del(dhcpv6.OptionVendorClass)
+				msg.UpdateOption(dhcpv6.OptClientArchType(iana.EFI_ARM64))
 			}
 			var packet dhcpv6.DHCPv6 = msg
 			if c.relayed {

@@ -224,7 +224,7 @@ func TestRefusedSettingsChangeNothing(t *testing.T) {
 		edit        func(*Interface)
 	}{
 		{"cannot be removed", "", func(in *Interface) { in.Name = "br1" }},
-		{"mode and no_probe", "", func(in *Interface) { in.Mode = ModeProxy }},
+		{"mode, ipv6 and no_probe", "", func(in *Interface) { in.Mode = ModeProxy }},
 		{"attached networks", "", func(in *Interface) { in.Networks = []Network{second} }},
 		{"overlap", "network", func(in *Interface) { in.Networks = []Network{behind, named, behind} }},
 		{"outside", "range", func(in *Interface) { in.Range = behind.Range }},

@@ -41,8 +41,16 @@ func TestAClaimCodeIsGoodAtEveryNodeOfItsCluster(t *testing.T) {
 	if strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") != "" || len(code) > 100 {
 		t.Errorf("%q cannot stand on a kernel command line", code)
 	}
-	if _, err := one.New(claimMAC, netip.MustParseAddr("fd00::1"), claimAt); err == nil {
-		t.Error("a code for an IPv6 address")
+	ip6 := netip.MustParseAddr("2001:db8:1:0:5054:ff:feaa:bb01")
+	code6, err := one.New(claimMAC, ip6, claimAt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := two.Parse(code6); err != nil || got.IP != ip6 || got.MAC != claimMAC || got.Node != one.node {
+		t.Errorf("over IPv6: %+v, %v", got, err)
+	}
+	if _, err := one.New(claimMAC, netip.Addr{}, claimAt); err == nil {
+		t.Error("a code for no address")
 	}
 }
 

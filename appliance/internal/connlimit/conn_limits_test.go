@@ -21,6 +21,7 @@ import (
 type pretend struct {
 	n   int
 	one bool // address
+	v6  bool // addresses of one /64
 }
 
 type nobody struct {
@@ -37,6 +38,9 @@ func (p *pretend) Accept() (net.Conn, error) {
 		return nil, io.EOF
 	}
 	p.n--
+	if p.v6 {
+		return nobody{from: &net.TCPAddr{IP: net.ParseIP(fmt.Sprintf("2001:db8::%x", p.n+1)), Port: 1}}, nil
+	}
 	if p.one {
 		return nobody{from: &net.TCPAddr{IP: net.IPv4(10, 9, 9, 9), Port: p.n + 1}}, nil
 	}
@@ -95,6 +99,15 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	_ = in[0].Close()
 	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
 		t.Errorf("for the one that was given back it got %d", len(again))
+	}
+}
+
+func TestAnIPv6NetworkIsOneUserButManyMachines(t *testing.T) {
+	t.Parallel()
+	s := New(slog.New(slog.DiscardHandler))
+	users, machines := comeBy(s.forPeople, &pretend{n: 500, v6: true}), comeBy(s.ForMachines, &pretend{n: 500, v6: true})
+	if len(users) != peopleConnsPerAddr || len(machines) != 500 {
+		t.Errorf("one /64 got %d connections as users and %d as machines", len(users), len(machines))
 	}
 }
 
