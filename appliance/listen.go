@@ -52,8 +52,12 @@ func listen(key, addr string) (net.Listener, error) {
 func (n *node) locate(addr netip.Addr) swarm.Place {
 	network, limited := n.chunks.Network(addr)
 	if !network.IsValid() {
-		// Its own node has failed. What lies between it and others is unknown here, so it shares only with its own /24.
-		network, limited = netip.PrefixFrom(addr.Unmap(), 24).Masked(), true
+		// Its own node has failed. What lies between it and others is unknown here, so it shares only with its own /24 or /64.
+		bits := 24
+		if addr.Unmap().Is6() {
+			bits = 64
+		}
+		network, limited = netip.PrefixFrom(addr.Unmap(), bits).Masked(), true
 	}
 	return swarm.Place{Network: network.String(), Limited: limited}
 }
@@ -96,10 +100,18 @@ func dashboardHost(cfg config.Config) string {
 			return ip.String()
 		}
 	}
+	for _, c := range cfg.Interfaces {
+		in, _ := c.Netboot() // the configuration was checked
+		for _, served := range netboot.ServedIPv6([]netboot.Interface{in}) {
+			return served.Addr.String()
+		}
+	}
 	all, _ := net.InterfaceAddrs() // without them there is loopback
-	for _, a := range all {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() && p.Addr().IsGlobalUnicast() {
-			return p.Addr().String()
+	for _, isFamily := range []func(netip.Addr) bool{netip.Addr.Is4, netip.Addr.Is6} {
+		for _, a := range all {
+			if p, err := netip.ParsePrefix(a.String()); err == nil && isFamily(p.Addr()) && p.Addr().IsGlobalUnicast() {
+				return p.Addr().String()
+			}
 		}
 	}
 	return "localhost"

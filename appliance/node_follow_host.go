@@ -35,6 +35,7 @@ type watchedInterface struct {
 	settings netboot.Interface // from the file
 	seen     netboot.NIC
 	status   hostnet.Status
+	status6  hostnet.Status
 }
 
 type watchedListener struct {
@@ -88,7 +89,7 @@ func (n *node) findInterfaces() error {
 		if err != nil {
 			return err
 		}
-		if in.Mode == netboot.ModeOff || in.Mode == "" {
+		if c.Mode == string(netboot.ModeOff) || c.Mode == "" {
 			continue
 		}
 		nic, err := n.host().nic(in.Name)
@@ -99,7 +100,11 @@ func (n *node) findInterfaces() error {
 		if status.MayBeTypo {
 			return status.Err
 		}
-		n.watch.interfaces = append(n.watch.interfaces, &watchedInterface{settings: in, seen: nic, status: status})
+		status6 := n.watch.used.InspectIPv6(in, nic)
+		if status6.MayBeTypo {
+			return status6.Err
+		}
+		n.watch.interfaces = append(n.watch.interfaces, &watchedInterface{settings: in, seen: nic, status: status, status6: status6})
 	}
 	return nil
 }
@@ -160,8 +165,15 @@ func (n *node) readInterfaces() (changed bool) {
 	isEqual := func(a, b netboot.NIC) bool { return a.SameAs(b) && a.Up == b.Up && a.Carrier == b.Carrier }
 	for _, in := range n.watch.interfaces {
 		nic, err := n.host().nic(in.settings.Name)
-		if err != nil || isEqual(nic, in.seen) {
+		if err != nil {
 			continue // an error, such as too many open files, says nothing about the interface
+		}
+		last6 := n.watch.used.IPv6[in.settings.Name]
+		status6 := n.watch.used.InspectIPv6(in.settings, nic)
+		changed = changed || status6.Report != in.status6.Report || n.watch.used.IPv6[in.settings.Name] != last6
+		in.status6 = status6
+		if isEqual(nic, in.seen) {
+			continue
 		}
 		// The kernel's list can skip an entry while other interfaces come and go.
 		again, err := n.host().nic(in.settings.Name)
@@ -185,6 +197,8 @@ func (n *node) reportInterface(in *watchedInterface, socketErr error) service.Re
 	case !table.nics[name].SameAs(in.status.NIC):
 		return hostnet.InterfaceDown(name, fmt.Sprintf("it has changed, and the network settings no longer fit: %v", table.problems),
 			"correct the settings with lpmos network set, reset or remove")
+	case in.status6.Report.State != service.OK:
+		return in.status6.Report
 	case socketErr != nil:
 		return hostnet.InterfaceDown(name, socketErr.Error(),
 			"if a port is in use, find the process with sudo ss -lnptu and stop it; otherwise, restart the node")

@@ -44,6 +44,15 @@ func TryPort(ctx context.Context, in Interface, port int) error {
 	return conn.Close()
 }
 
+// TryPortAt is TryPort for one address, which may be an IPv6 address.
+func TryPortAt(ctx context.Context, name string, addr netip.Addr, port int, shared bool) error {
+	conn, err := socket.ListenUDPAt(ctx, name, addr, port, shared)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
 // DHCPServer is one that answered on a network.
 type DHCPServer struct {
 	Addr  netip.Addr

@@ -64,16 +64,20 @@ func (s *Service) ReadCode(code string) (machineID, ticketID string, genuine boo
 func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 	var best netip.AddrPort
 	var nodes []string
-	ports := s.Own()
+	ports := s.ipv4Ports()
 	if len(ports) > 0 {
 		best = portFor(host, ports)
 		nodes = []string{"https://" + best.String()}
 	}
-	nodes = append(nodes, s.Others(best)...)
+	nodes = append(nodes, withoutIPv6(s.Others(best))...)
 	for _, own := range ports {
 		if own != best {
 			nodes = append(nodes, "https://"+own.String())
 		}
+	}
+	if len(nodes) == 0 && len(s.Own()) > 0 {
+		return nil, refuse("boot ISOs, virtual media and --ssh require IPv4, but the nodes listen for machines only over IPv6; " +
+			"netboot the machine, or add an interface with an IPv4 address: lpmos up --interface NAME,mode=direct")
 	}
 	if len(nodes) == 0 {
 		return nil, refuse("no node is listening for machines; specify an interface they can reach (DHCP is not required): lpmos up --interface NAME,mode=direct")
@@ -81,9 +85,18 @@ func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 	return nodes, nil
 }
 
-// BootURL returns the base URL at which a BMC reads media from this node, or "" if this node has no boot port.
+// ipv4Ports returns this node's boot ports for agents that do not netboot, which configure only IPv4.
+func (s *Service) ipv4Ports() []netip.AddrPort {
+	return slices.DeleteFunc(slices.Clone(s.Own()), func(port netip.AddrPort) bool { return port.Addr().Is6() })
+}
+
+func withoutIPv6(urls []string) []string {
+	return slices.DeleteFunc(slices.Clone(urls), func(url string) bool { return strings.HasPrefix(url, "https://[") })
+}
+
+// BootURL returns the base URL at which a BMC reads media from this node, or "" if this node has no IPv4 boot port.
 func (s *Service) BootURL(bmc netip.Addr) string {
-	ports := s.Own()
+	ports := s.ipv4Ports()
 	if len(ports) == 0 {
 		return ""
 	}
@@ -134,7 +147,7 @@ func (s *Service) Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machin
 		return nil, err
 	}
 	if s.AtSite != nil && !isRelayed {
-		nodes = append(s.AtSite(b.MachineID), nodes...)
+		nodes = append(withoutIPv6(s.AtSite(b.MachineID)), nodes...)
 	}
 	named := slices.DeleteFunc(b.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
 	b.ID, b.Nodes = strings.ToLower(rand.Text()[:12]), wire.Nodes(named, nodes)

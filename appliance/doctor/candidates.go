@@ -23,7 +23,7 @@ import (
 type Candidate struct {
 	Name    string
 	Card    string
-	Address netip.Prefix // invalid: none
+	Address netip.Prefix // IPv6 only if it has no usable IPv4 address; invalid if it has neither
 	Default bool         // it has this host's default route
 	Router  netip.Addr   // the gateway of that route
 	NoLink  bool         // as on a direct cable to a machine that is off
@@ -50,6 +50,9 @@ func Candidates() ([]Candidate, error) {
 		if own, err := netboot.InterfaceNetwork(a.Name); err == nil {
 			c.Address = own
 		}
+		if !c.Address.Addr().IsGlobalUnicast() {
+			c.Address = cmp.Or(ipv6Address(l), c.Address)
+		}
 		for _, r := range routes {
 			if r.LinkIndex == a.Index && (r.Dst == nil || r.Dst.IP.IsUnspecified()) {
 				c.Default = true
@@ -65,10 +68,24 @@ func Candidates() ([]Candidate, error) {
 	return out, nil
 }
 
+// ipv6Address returns a link's lowest address in a /64 network that machines can boot in, if it has one.
+func ipv6Address(l netlink.Link) (own netip.Prefix) {
+	all, _ := netlink.AddrList(l, netlink.FAMILY_V6) // without them, IPv6 is not offered
+	for _, a := range all {
+		p, _ := netip.ParsePrefix(a.IPNet.String()) // an invalid prefix has no 64 bits
+		if p.Bits() == 64 && p.Addr().IsGlobalUnicast() && (!own.IsValid() || p.Addr().Less(own.Addr())) {
+			own = p
+		}
+	}
+	return own
+}
+
 // rank is lower for a better choice.
 func (c Candidate) rank() int {
 	switch {
 	case c.Why != "":
+		return 3
+	case c.Address.Addr().Is6():
 		return 2
 	case c.NoLink:
 		return 1
@@ -107,7 +124,7 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 		return "no IPv4 address (sudo ip address add 10.0.0.1/24 dev " + a.Name + ")"
 	case own.Addr().IsLinkLocalUnicast():
 		return "link-local address only, because no DHCP server responded"
-	case own.Bits() > 29:
+	case own.Addr().Is4() && own.Bits() > 29:
 		return fmt.Sprintf("a point-to-point network (/%d), too small for machines", own.Bits())
 	}
 	return ""

@@ -22,6 +22,11 @@ import (
 func CheckFirewall(ctx context.Context, cfg config.Config) (findings []Finding) {
 	for _, i := range cfg.Interfaces {
 		n := &network{h: &Host{Config: cfg}, Interface: i, in: netbootInterface(i)}
+		if len(n.in.IPv6) > 0 {
+			found := n.ipv6Firewall(ctx)
+			found.Reason = "on " + i.Name + " over IPv6, " + found.Reason
+			findings = append(findings, found)
+		}
 		if n.in.Mode == netboot.ModeOff || n.in.Mode == netboot.ModeObserve {
 			continue
 		}
@@ -32,18 +37,30 @@ func CheckFirewall(ctx context.Context, cfg config.Config) (findings []Finding) 
 	return findings
 }
 
-// firewall reads the rules from nft, which include those of iptables-nft, and evaluates them for a
-// machine's first packets.
 func (n *network) firewall(ctx context.Context) Finding {
+	return n.firewallFor(ctx, false, netboot.Ports(n.in.Mode))
+}
+
+// firewallFor reads the rules from nft, which include those of iptables-nft, and evaluates them for a
+// machine's first packets.
+func (n *network) firewallFor(ctx context.Context, ipv6 bool, udpPorts []int) Finding {
 	if n.h.Inside {
 		return skip("the node process cannot read firewall rules; run lpmos doctor on its host")
 	}
 	if os.Geteuid() != 0 {
 		return skip("reading firewall rules requires root; run sudo lpmos doctor")
 	}
+	packets := []packet{{n.Name, "tcp", n.h.Config.BootPort, ipv6}}
+	if n.h.Config.HTTPSBoot != "off" && n.h.Config.HTTPSBoot != "" {
+		packets = append(packets, packet{n.Name, "tcp", pxe.HTTPSPort, ipv6})
+	}
+	for _, port := range udpPorts {
+		packets = append(packets, packet{n.Name, "udp", port, ipv6})
+	}
 	// nft cannot see the rules of legacy iptables.
-	if tables, err := os.ReadFile("/proc/net/ip_tables_names"); err == nil && bytes.Contains(tables, []byte("filter")) {
-		return skip("the firewall uses legacy iptables; run sudo iptables-legacy -S INPUT to check that UDP 67 and 69 and TCP %d are allowed", n.h.Config.BootPort)
+	family := packets[0].family()
+	if tables, err := os.ReadFile("/proc/net/" + family + "_tables_names"); err == nil && bytes.Contains(tables, []byte("filter")) {
+		return skip("the firewall uses legacy iptables; run sudo %stables-legacy -S INPUT to check that it allows %s", family, portList(packets))
 	}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
@@ -61,13 +78,6 @@ func (n *network) firewall(ctx context.Context) Finding {
 	rules, err := parseRules(out)
 	if err != nil {
 		return skip("cannot parse the output of nft: %v", err)
-	}
-	packets := []packet{{n.Name, "tcp", n.h.Config.BootPort}}
-	if n.h.Config.HTTPSBoot != "off" && n.h.Config.HTTPSBoot != "" {
-		packets = append(packets, packet{n.Name, "tcp", pxe.HTTPSPort})
-	}
-	for _, port := range netboot.Ports(n.in.Mode) {
-		packets = append(packets, packet{n.Name, "udp", port})
 	}
 	return judgeFirewall(rules, packets)
 }
@@ -120,7 +130,7 @@ func letIn(rules ruleset, where string, ps []packet) string {
 	switch {
 	case strings.Contains(where, " firewalld "):
 		return "sudo firewall-cmd --permanent --zone=trusted --change-interface=" + dev + " && sudo firewall-cmd --reload"
-	case rules.has("ufw-user-input"):
+	case ps[0].ipv6 && rules.has("ufw6-user-input"), !ps[0].ipv6 && rules.has("ufw-user-input"):
 		return "sudo ufw allow in on " + dev
 	}
 	var commands []string
@@ -137,6 +147,15 @@ type packet struct {
 	dev   string
 	proto string // "udp" or "tcp"
 	port  int
+	ipv6  bool
+}
+
+// family returns nftables' name for the packet's IP version.
+func (p packet) family() string {
+	if p.ipv6 {
+		return "ip6"
+	}
+	return "ip"
 }
 
 // fate is what the rules do with a packet.
@@ -221,7 +240,7 @@ func (r ruleset) has(name string) bool {
 func (r ruleset) fate(p packet) (worst fate, where string) {
 	for _, c := range r.chains {
 		if c.Hook != "input" && c.Hook != "prerouting" || c.Type != "filter" || c.Device != nil ||
-			!slices.Contains([]string{"ip", "inet"}, c.Family) {
+			!slices.Contains([]string{p.family(), "inet"}, c.Family) {
 			continue
 		}
 		steps := mostParts
@@ -351,8 +370,10 @@ func matchOf(body json.RawMessage, p packet) match {
 		value = p.dev
 	case m.Left.Meta != nil && m.Left.Meta.Key == "l4proto":
 		value = p.proto
-	case m.Left.Meta != nil && (m.Left.Meta.Key == "nfproto" || m.Left.Meta.Key == "protocol"):
-		value = map[string]string{"nfproto": "ipv4", "protocol": "ip"}[m.Left.Meta.Key]
+	case m.Left.Meta != nil && m.Left.Meta.Key == "nfproto":
+		value = map[string]string{"ip": "ipv4", "ip6": "ipv6"}[p.family()]
+	case m.Left.Meta != nil && m.Left.Meta.Key == "protocol":
+		value = p.family()
 	case m.Left.CT != nil && m.Left.CT.Key == "state":
 		value = "new"
 	case m.Left.Payload != nil && m.Left.Payload.Field == "dport":
@@ -360,9 +381,12 @@ func matchOf(body json.RawMessage, p packet) match {
 			return no // a port match implies its protocol
 		}
 		value = strconv.Itoa(p.port)
-	case m.Left.Payload != nil && m.Left.Payload.Protocol == "ip" && m.Left.Payload.Field == "protocol":
+	case m.Left.Payload != nil && m.Left.Payload.Protocol == p.family():
+		if m.Left.Payload.Field != "protocol" && m.Left.Payload.Field != "nexthdr" {
+			return perhaps
+		}
 		value = p.proto
-	case m.Left.Payload != nil && slices.Contains([]string{"ip6", "icmp", "icmpv6", "sctp", "dccp"}, m.Left.Payload.Protocol):
+	case m.Left.Payload != nil && slices.Contains([]string{"ip", "ip6", "icmp", "icmpv6", "sctp", "dccp"}, m.Left.Payload.Protocol):
 		return no
 	default:
 		return perhaps

@@ -93,7 +93,7 @@ func FuzzRules(f *testing.F) {
 		if err != nil {
 			return
 		}
-		got := judgeFirewall(rules, []packet{{"eth0", "udp", 67}, {"eth0", "tcp", 80}})
+		got := judgeFirewall(rules, []packet{{"eth0", "udp", 67, false}, {"eth0", "tcp", 80, true}})
 		if got.Reason == "" || got.Verdict == Fail && got.Fix == "" {
 			t.Errorf("%+v", got)
 		}

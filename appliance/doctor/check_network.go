@@ -49,7 +49,13 @@ func (h *Host) interfaces() []Check {
 		link := n.check("link", n.carrier)
 		address := n.check("address", n.address)
 		address.Under = here
-		link.Under = []Check{n.check("mtu", n.mtu), n.check("spanning-tree", n.spanningTree), address}
+		link.Under = []Check{n.check("mtu", n.mtu), n.check("spanning-tree", n.spanningTree)}
+		if i.Mode != config.ModeIPv6 {
+			link.Under = append(link.Under, address)
+		}
+		if len(n.in.IPv6) > 0 {
+			link.Under = append(link.Under, n.ipv6Checks())
+		}
 		there := n.check("interface", n.exists)
 		there.Under = []Check{link}
 		out = append(out, there)
@@ -61,9 +67,15 @@ func (h *Host) interfaces() []Check {
 // sends no packets.
 func (h *Host) unnamed() Check {
 	var n network
-	port := func(port int) Check {
-		return Check{ID: "port-" + strconv.Itoa(port), Look: func(ctx context.Context) Finding { return n.udpPort(port)(ctx) }}
+	ifIPv4 := func(id string, look func(context.Context) Finding) Check {
+		return Check{ID: id, Look: func(ctx context.Context) Finding {
+			if n.Name == "" {
+				return skip("no usable interface has an IPv4 address")
+			}
+			return look(ctx)
+		}}
 	}
+	port := func(port int) Check { return ifIPv4("port-"+strconv.Itoa(port), n.udpPort(port)) }
 	return Check{ID: "interfaces",
 		Look: func(context.Context) Finding {
 			all, err := Candidates()
@@ -81,7 +93,7 @@ func (h *Host) unnamed() Check {
 					about += ", no link yet"
 				}
 				fit = append(fit, fmt.Sprintf("%s (%s)", c.Name, about))
-				if n.Name == "" {
+				if n.Name == "" && c.Address.Addr().Is4() {
 					n = network{h: h, own: c.Address, in: netboot.Interface{Name: c.Name, Mode: netboot.ModeProxy}}
 					n.Name = c.Name
 				}
@@ -91,7 +103,7 @@ func (h *Host) unnamed() Check {
 			}
 			return ok("LPMOS can use %s", strings.Join(fit, " or "))
 		},
-		Under: []Check{port(67), port(69), {ID: "port-boot", Look: func(ctx context.Context) Finding { return n.bootPort(ctx) }}}}
+		Under: []Check{port(67), port(69), ifIPv4("port-boot", n.bootPort)}}
 }
 
 // network is one configured interface.
@@ -102,8 +114,9 @@ type network struct {
 
 	link netlink.Link // once it was found
 	own  netip.Prefix // once it was found
+	own6 netip.Addr   // likewise
 
-	status hostnet.Status // as a node would see the interface; set with link
+	status, status6 hostnet.Status // as a node would see the interface; set with link
 }
 
 func (n *network) check(id string, look func(context.Context) Finding) Check {
@@ -113,6 +126,10 @@ func (n *network) check(id string, look func(context.Context) Finding) Check {
 // netbootInterface is what the node would serve. The configuration was checked.
 func netbootInterface(c config.Interface) netboot.Interface {
 	out := netboot.Interface{Name: c.Name, Mode: netboot.Mode(c.Mode)}
+	if in, err := c.Netboot(); err == nil {
+		out.Mode = in.Mode
+		out.IPv6 = in.IPv6
+	}
 	if r, err := lease.ParseRange(c.Range); err == nil {
 		out.Range = r
 	}
@@ -153,6 +170,10 @@ func (n *network) inspect() {
 	}
 	used, _ := hostnet.Load(n.h.Config.DataDir) // without it, the advice is less exact
 	n.status = used.Inspect(in, nic)
+	n.status6 = used.InspectIPv6(in, nic)
+	if n.Mode == config.ModeIPv6 {
+		n.status = n.status6
+	}
 }
 
 // fixOr returns the node's own fix if the host has changed under an interface that it has served.

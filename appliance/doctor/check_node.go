@@ -90,6 +90,10 @@ func (h *Host) adoptInterfaces() {
 			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range})
 		}
 		seen[i.Name] = true
+		if i.Mode == config.ModeIPv6 {
+			last := &h.Config.Interfaces[len(h.Config.Interfaces)-1]
+			last.IPv6 = append(last.IPv6, i.Network)
+		}
 	}
 	h.adopted = len(seen) > 0
 }

@@ -41,11 +41,13 @@ func (n *network) udpPort(port int) func(context.Context) Finding {
 	}
 }
 
-func (n *network) bootPort(ctx context.Context) Finding {
+func (n *network) bootPort(ctx context.Context) Finding { return n.bootPortAt(ctx, n.own.Addr()) }
+
+func (n *network) bootPortAt(ctx context.Context, addr netip.Addr) Finding {
 	if _, down := n.h.node.down(service.Network, n.Name); down {
 		return skip(notServed)
 	}
-	return n.h.tcpPort(ctx, netip.AddrPortFrom(n.own.Addr(), uint16(n.h.Config.BootPort)).String(), "boot_port")
+	return n.h.tcpPort(ctx, netip.AddrPortFrom(addr, uint16(n.h.Config.BootPort)).String(), "boot_port")
 }
 
 func (h *Host) portDashboard(ctx context.Context) Finding {

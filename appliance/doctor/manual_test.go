@@ -15,7 +15,7 @@ func TestTheManualExplainsEveryCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	served := config.Config{Interfaces: []config.Interface{{Name: "eth0", Mode: "dhcp"}, {Name: "eth1", Mode: "proxy"}}}
+	served := config.Config{Interfaces: []config.Interface{{Name: "eth0", Mode: "dhcp"}, {Name: "eth1", Mode: "proxy", IPv6: []string{"fd00::/64"}}}}
 	checks := append(Checks(&Host{}), Checks(&Host{Config: served})...)
 	for len(checks) > 0 {
 		c := checks[0]

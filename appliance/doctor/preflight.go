@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/host/confine"
 	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
+	"github.com/lpmos/lpmos/appliance/hostnet"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -23,6 +25,11 @@ func Preflight(cfg config.Config) error {
 		i, err := c.Netboot()
 		if err == nil && i.Mode != netboot.ModeOff && i.Mode != "" {
 			_, err = netboot.ServedNetworks(i)
+		}
+		if err == nil && len(i.IPv6) > 0 {
+			var nic netboot.NIC
+			nic, err = netboot.ReadNIC(i.Name)
+			err = cmp.Or(err, new(hostnet.Used).InspectIPv6(i, nic).Err)
 		}
 		if err != nil {
 			faults = append(faults, fmt.Errorf("interfaces[%d]: %w", n, err))

@@ -23,6 +23,10 @@ type Status struct {
 
 // Inspect compares an interface's settings with its NIC. It remembers an interface that can be served.
 func (u *Used) Inspect(in netboot.Interface, nic netboot.NIC) Status {
+	if in.Mode == netboot.ModeOff { // in ipv6 mode, the NIC's IPv4 addresses are not served
+		nic.Addresses = nil
+		return Status{NIC: nic, Report: service.Report{Service: service.Network, Subject: in.Name, State: service.OK}}
+	}
 	last, wasUsed := u.Interfaces[in.Name]
 	last, _ = netboot.PrimaryFirst(in, last) // none if the settings have changed and no longer fit them
 

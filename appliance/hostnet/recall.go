@@ -60,14 +60,18 @@ func (u *Used) WithoutAbsent(cfg config.Config) config.Config {
 // inspectConfigured returns the zero Status for an interface that is off or cannot be examined.
 func (u *Used) inspectConfigured(c config.Interface) (netboot.Interface, Status) {
 	in, err := c.Netboot()
-	if err != nil || in.Mode == netboot.ModeOff {
+	if err != nil || c.Mode == string(netboot.ModeOff) {
 		return in, Status{}
 	}
 	nic, err := netboot.ReadNIC(in.Name)
 	if err != nil {
 		return in, Status{}
 	}
-	return in, u.Inspect(in, nic)
+	status, status6 := u.Inspect(in, nic), u.InspectIPv6(in, nic)
+	if status.Err == nil || status6.MayBeTypo {
+		return in, status6
+	}
+	return in, status
 }
 
 // unusableInterfaces returns the interfaces that would have a boot URL, but cannot be served.
@@ -99,7 +103,7 @@ func (u *Used) addRecord(record *fleet.Node, unusable []netboot.Interface, onHos
 	for _, text := range record.BootURLs {
 		addr := hostOf(text)
 		addresses = append(addresses, addr)
-		if addr.IsValid() && !onHost(addr) {
+		if addr.Is4() && !onHost(addr) {
 			gone = append(gone, addr)
 		}
 	}
@@ -109,7 +113,14 @@ func (u *Used) addRecord(record *fleet.Node, unusable []netboot.Interface, onHos
 		}
 	}
 	for _, in := range unusable {
-		gone = u.claimAddresses(in, gone, record)
+		for _, addr := range addresses {
+			if len(in.IPv6) > 0 && in.IPv6[0].Contains(addr) && !onHost(addr) {
+				u.setIPv6(in.Name, netip.PrefixFrom(addr, in.IPv6[0].Bits()))
+			}
+		}
+		if in.Mode != netboot.ModeOff {
+			gone = u.claimAddresses(in, gone, record)
+		}
 	}
 }
 

@@ -25,6 +25,8 @@ const (
 type Used struct {
 	// Interfaces has the addresses at which each interface was last served, the primary address first.
 	Interfaces map[string][]netip.Prefix `json:"interfaces"`
+	// IPv6 has the address at which each interface was last served over IPv6.
+	IPv6 map[string]netip.Prefix `json:"ipv6,omitempty"`
 	// Listeners has the IP address of each listen address, by its host as configured.
 	Listeners map[string]netip.Addr `json:"listeners"`
 
@@ -93,6 +95,11 @@ func (u *Used) SetListener(host string, addr netip.Addr) {
 func (u *Used) hasAddress(addr netip.Addr) bool {
 	for _, listener := range u.Listeners {
 		if listener == addr {
+			return true
+		}
+	}
+	for _, own := range u.IPv6 {
+		if own.Addr() == addr {
 			return true
 		}
 	}

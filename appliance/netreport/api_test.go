@@ -314,3 +314,16 @@ func TestThePreviewWarnsOfAMissingRoute(t *testing.T) {
 	r.check(err)
 	r.has(added.Warnings, "[node n2: no route]")
 }
+
+func TestIPv6NetworksAreListedButNotEditable(t *testing.T) {
+	only := config.Interface{Name: "eth0", Mode: "ipv6", IPv6: []string{"fd00:1::/64", "fd00:9::/64"}}
+	r := newRig(t, netreport.Report{ID: "n2", Name: "n2", File: []config.Interface{only}})
+	for network, relayed := range map[string]bool{"fd00:1::/64": false, "fd00:9::/64": true} {
+		got := r.show(network)
+		if got.Mode != "ipv6" || got.Relayed != relayed || len(got.Nodes) != 1 || got.Nodes[0].Pending || len(got.Settings)+len(got.Warnings) > 0 {
+			t.Errorf("got %+v, want mode ipv6 on one node, relayed %v, with no settings or warnings", got, relayed)
+		}
+	}
+	_, err := r.ChangeSubnet(t.Context(), "fd00:1::/64", types.SubnetChange{Set: values{"only_listed": "true"}}, false)
+	r.refused(err, http.StatusBadRequest)
+}

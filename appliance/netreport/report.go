@@ -60,7 +60,19 @@ func (r Report) node() api.NetworkNode {
 			node.Addresses = append(node.Addresses, address.Addr())
 		}
 	}
+	// IPv6 networks are only in files, and have no settings that the cluster could store.
+	overIPv6 := map[string]api.NetworkService{}
+	for _, configured := range r.File {
+		in, _ := configured.Netboot() // its node has checked it
+		for i, network := range in.IPv6 {
+			node.Subnets = append(node.Subnets, network)
+			overIPv6[network.String()] = api.NetworkService{Interface: in.Name, Mode: config.ModeIPv6, Relayed: i > 0, Running: true}
+		}
+	}
 	node.Serve = func(entry fleet.NetworkSettings) (services []api.NetworkService) {
+		if served, isIPv6 := overIPv6[entry.Network]; isIPv6 {
+			return []api.NetworkService{served}
+		}
 		current := running.Resolve(config.StoredNetwork{Network: entry.Network})
 		for _, served := range file.Resolve(config.StoredNetwork{Network: entry.Network, Via: entry.Via, Values: entry.Values}) {
 			services = append(services, service(served, current))

@@ -61,6 +61,10 @@ func (s *Server) listSubnets(ctx context.Context, _ *nothing) (*struct{ Body typ
 }
 
 func (s *Server) getSubnet(ctx context.Context, in *getSubnetIn) (*struct{ Body types.Subnet }, error) {
+	if subnet, err := netip.ParsePrefix(in.Address + "/" + in.Bits); err == nil && subnet.Addr().Is6() {
+		v, err := s.askAbout(ctx, netip.Prefix{}).existing(s.storedNetwork(subnet)) // it has no leases
+		return &struct{ Body types.Subnet }{v}, err
+	}
 	subnet, err := subnetInPath(in.Address, in.Bits)
 	if err != nil {
 		return nil, err
@@ -190,7 +194,10 @@ func subnetInPath(address, bits string) (netip.Prefix, error) {
 func parseSubnet(text string) (netip.Prefix, error) {
 	subnet, err := netip.ParsePrefix(strings.TrimSpace(text))
 	switch {
-	case err != nil || !subnet.Addr().Is4():
+	case err == nil && subnet.Addr().Is6():
+		return subnet, fmt.Errorf("%s is an IPv6 network, which can only be changed in a node's configuration file; "+
+			"edit the interface's ipv6 setting and restart the node", subnet)
+	case err != nil:
 		return subnet, fmt.Errorf("invalid IPv4 network %.60q; use CIDR notation, such as 10.9.0.0/24", text)
 	case subnet != subnet.Masked():
 		return subnet, fmt.Errorf("%s is a host address; use the network address %s", subnet, subnet.Masked())

@@ -102,7 +102,7 @@ func nodeBootImage(ctx context.Context, cfg config.Config, log *slog.Logger) (fs
 func checkServed(cfg config.Config) error {
 	for _, c := range cfg.Interfaces {
 		i, err := c.Netboot()
-		if err == nil && c.Answers() {
+		if err == nil && c.Answers() && c.Mode != config.ModeIPv6 {
 			_, err = netboot.ServedNetworks(i)
 		}
 		if err != nil {

@@ -92,7 +92,7 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
 	slog.SetDefault(log) // for libraries that use package log
 	if !cfg.ServesNetwork() {
-		log.Warn("this node serves no network, so machines cannot boot from it; add an interface in dhcp or proxy mode (set interfaces in the configuration, or use --interface NAME,mode=proxy)")
+		log.Warn("this node serves no network, so machines cannot boot from it; add an interface in dhcp, proxy or ipv6 mode (set interfaces in the configuration, or use --interface NAME,mode=proxy)")
 	}
 	files, err := nodeBootImage(ctx, cfg, log)
 	if err != nil {

@@ -103,7 +103,11 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	if none {
 		return nil, true, a.askForService(ctx, nil)
 	}
-	i, err := a.whichMode(ctx, c)
+	whichMode := a.whichMode
+	if c.Address.Addr().Is6() {
+		whichMode = a.whetherIPv6
+	}
+	i, err := whichMode(ctx, c)
 	if err != nil {
 		return nil, false, err
 	}
@@ -161,7 +165,7 @@ func (a asker) show(all []doctor.Candidate) (fit int) {
 // whichOne is the first question.
 func (a asker) whichOne(ctx context.Context, fit []doctor.Candidate) (c doctor.Candidate, none bool, err error) {
 	proposed := fit[0].Name
-	if len(fit) > 1 {
+	if len(fit) > 1 && fit[1].Address.Addr().Is6() == fit[0].Address.Addr().Is6() { // those with IPv4 come first
 		proposed = ""
 	}
 	err = a.question(ctx, "Which interface do machines PXE boot on? Enter a number, a name or none", proposed, func(answer string) bool {
@@ -254,6 +258,17 @@ func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interf
 		in.Range, in.Router = "", ""
 	}
 	return in, err
+}
+
+// whetherIPv6 is the second question for an interface without IPv4. It proposes no answer, so that IPv6 is never
+// turned on by pressing Enter. Other DHCPv6 servers do not conflict with the node, so nothing is probed.
+func (a asker) whetherIPv6(ctx context.Context, c doctor.Candidate) (config.Interface, error) {
+	network := c.Address.Masked().String()
+	_, _ = fmt.Fprintf(a.out, "%s has no IPv4 address. For dhcp or proxy mode, press Ctrl-C and assign one first.\n\n"+
+		"  ipv6   netboot UEFI machines over IPv6 in %s, with or without\n"+
+		"         another DHCPv6 server (BIOS machines cannot boot over IPv6)\n\n", c.Name, network)
+	err := a.question(ctx, "Which mode should this node use? Enter ipv6", "", func(answer string) bool { return answer == config.ModeIPv6 })
+	return config.Interface{Name: c.Name, Mode: config.ModeIPv6, IPv6: []string{network}}, err
 }
 
 var errNoLink = errors.New("no link")

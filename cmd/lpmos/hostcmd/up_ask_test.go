@@ -19,6 +19,7 @@ import (
 func TestWhatIsAsked(t *testing.T) {
 	eno1 := doctor.Candidate{Name: "eno1", Address: netip.MustParsePrefix("192.168.1.5/24"), Default: true, Router: netip.MustParseAddr("192.168.1.1")}
 	eno2 := doctor.Candidate{Name: "eno2", Address: netip.MustParsePrefix("10.0.0.1/24")}
+	eno6 := doctor.Candidate{Name: "eno6", Address: netip.MustParsePrefix("fd00:1::5/64")}
 	wifi := doctor.Candidate{Name: "wlp3s0", Address: netip.MustParsePrefix("192.168.2.5/24"), Why: "wireless: firmware needs a cable to boot"}
 	other := []netboot.DHCPServer{{Addr: netip.MustParseAddr("192.168.1.1"), Card: "02:00:00:00:00:07", Lends: true}}
 	for _, c := range []struct {
@@ -62,6 +63,11 @@ func TestWhatIsAsked(t *testing.T) {
 		{name: "no link yet: offered, and no mode is proposed", all: []doctor.Candidate{{Name: "eno3", Address: eno2.Address, NoLink: true}}, answers: "\n\ndhcp\n",
 			want: []config.Interface{{Name: "eno3", Mode: "dhcp", Range: "10.0.0.100-10.0.0.199"}},
 			told: []string{"   1  eno3         10.0.0.1/24        no link:", "direct cable connection, choose dhcp.", "Which mode should this node use?: "}},
+		{name: "only IPv6", all: []doctor.Candidate{eno6}, answers: "\nipv6\n",
+			want: []config.Interface{{Name: "eno6", Mode: "ipv6", IPv6: []string{"fd00:1::/64"}}}},
+		{name: "Enter does not choose IPv6", all: []doctor.Candidate{eno6}, answers: "\n\n\n\n", err: errNoAnswer},
+		{name: "the only interface with IPv4 is still proposed", all: []doctor.Candidate{eno2, eno6}, answers: "\nproxy\n", on: "eno2",
+			want: []config.Interface{{Name: "eno2", Mode: "proxy"}}},
 		{name: "none", all: []doctor.Candidate{eno1, eno2}, answers: "none\n"},
 		{name: "nothing to choose from", all: []doctor.Candidate{wifi}, unasked: true, told: []string{"No interface is ready to use"}},
 		{name: "it cannot be found out", all: []doctor.Candidate{eno2}, fault: errors.New("operation not permitted"), answers: "\n\n", on: "eno2",

@@ -45,6 +45,12 @@ func findNetwork(ctx context.Context, c *client.Client, name string) (types.Subn
 		return types.Subnet{}, err
 	}
 	found := slices.DeleteFunc(all.Networks, func(n types.Subnet) bool { return !matches(n, name) })
+	if len(found) > 1 { // the name of a dual-stack interface means its IPv4 network, which has the settings
+		ipv4 := slices.DeleteFunc(slices.Clone(found), func(n types.Subnet) bool { return n.Mode == "ipv6" })
+		if len(ipv4) > 0 {
+			found = ipv4
+		}
+	}
 	switch len(found) {
 	case 0:
 		return types.Subnet{}, &cli.Hinted{Err: cli.NotFound("no network has the address or interface %.60q", name), Hint: listHint}

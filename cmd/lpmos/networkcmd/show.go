@@ -125,6 +125,11 @@ func printNetwork(w io.Writer, n types.Subnet) {
 		cli.Row(w, "WARNING", warning)
 	}
 
+	if n.Mode == "ipv6" {
+		cli.Row(w, "to change", "edit the interface's ipv6 setting in the configuration file, and restart the node")
+		return
+	}
+
 	_, _ = fmt.Fprintln(w)
 	cli.Header(w, "SETTING", "VALUE", "SOURCE", "AFTER RESET")
 	for _, s := range n.Settings {

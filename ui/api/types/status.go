@@ -39,7 +39,7 @@ type Transfers struct {
 // Interface is a network the node boots machines on.
 type Interface struct {
 	Name    string `json:"name"`
-	Mode    string `json:"mode"` // "dhcp", "proxy", "direct", "observe" or "off"
+	Mode    string `json:"mode"` // "dhcp", "proxy", "ipv6", "direct", "observe" or "off"
 	Address string `json:"address,omitempty"`
 	Network string `json:"network,omitempty" doc:"Interface subnet, such as 10.0.0.0/24"`
 	Range   string `json:"range,omitempty"` // of the addresses given out

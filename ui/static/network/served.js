@@ -9,10 +9,10 @@ import { mono, wideTable } from '../lib/sheet.js';
 /** @import * as API from '../types.js' */
 
 /** @type {Record<string, string>} */
-const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a boot ISO or over SSH', observe: 'listens without responding', off: 'not in use' };
+const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', ipv6: 'boots UEFI machines over IPv6', direct: 'serves machines that start from a boot ISO or over SSH', observe: 'listens without responding', off: 'not in use' };
 
 /** @param {API.Interface} i */
-const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
+const bootsMachines = (i) => ['dhcp', 'proxy', 'ipv6', 'direct'].includes(i.mode);
 
 /** @param {API.Interface[]} interfaces @param {{name: string, networks?: string[]}[]} others the other nodes */
 export function served(interfaces, others) {
@@ -25,7 +25,7 @@ export function served(interfaces, others) {
 function table(interfaces) {
   return wideTable(['Interface', 'Mode', 'IP address'], interfaces.map((i) => [
     h('b.mono', null, i.name), [h(bootsMachines(i) ? 'span.badge.good' : 'span.badge', null, i.mode), ' ', h('span.soft', null, modes[i.mode])],
-    mono(i.address)]));
+    i.behind_relays ? [mono(i.behind_relays), ' ', h('span.soft', null, 'behind relays')] : mono(i.address)]));
 }
 
 /** @param {API.Interface[]} interfaces none of which boots machines @param {{name: string, networks?: string[]}[]} others */

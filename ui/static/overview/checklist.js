@@ -155,8 +155,9 @@ function firstMachines(rows) {
 
 /** @param {{name: string, mode: string, range?: string}[]} interfaces */
 function served(interfaces) {
-  const lines = interfaces.filter((i) => ['dhcp', 'proxy', 'direct'].includes(i.mode))
-    .map((i) => (i.mode === 'dhcp' ? `DHCP is running on ${i.name}` : `${i.name}, ${i.mode === 'proxy' ? 'alongside your DHCP server' : 'without network boot'}`));
+  const lines = interfaces.map(({ name, mode }) => ({
+    dhcp: `DHCP is running on ${name}`, proxy: `${name}, alongside your DHCP server`, ipv6: `${name}, over IPv6`, direct: `${name}, without network boot`,
+  })[mode]).filter(Boolean);
   return [...new Set(lines)].join('; ') || 'configured on another node';
 }
 
