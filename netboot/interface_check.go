@@ -45,8 +45,8 @@ func TryPort(ctx context.Context, in Interface, port int) error {
 }
 
 // TryPortAt is TryPort for one address, which may be an IPv6 address.
-func TryPortAt(ctx context.Context, name string, addr netip.Addr, port int, shared bool) error {
-	conn, err := socket.ListenUDPAt(ctx, name, addr, port, shared)
+func TryPortAt(ctx context.Context, name string, addr netip.Addr, port int) error {
+	conn, err := socket.ListenUDPAt(ctx, name, addr, port, false)
 	if err != nil {
 		return err
 	}

@@ -15,9 +15,12 @@ var ipv6Eth0 = config.Interface{Name: "eth0", Mode: "ipv6", IPv6: []string{"fd00
 func TestIPv6Interface(t *testing.T) {
 	o := newOffice(t)
 	o.run("ip", "-4", "address", "flush", "dev", "eth0")
+	iface := ipv6Eth0
 	expect := func(id string, want Verdict, text string) {
 		t.Helper()
-		report := Examine(t.Context(), o.host(ipv6Eth0).interfaces(), Printer{Out: t.Output()}.Line)
+		h := o.host(iface)
+		h.node = new(running)
+		report := Examine(t.Context(), h.interfaces(), Printer{Out: t.Output()}.Line)
 		got, _ := find(report, id)
 		if got.Verdict != want || !strings.Contains(got.Reason+got.Fix, text) {
 			t.Errorf("%s: got %s, %q, fix %q; want %s and %q", id, got.Verdict, got.Reason, got.Fix, want, text)
@@ -47,7 +50,9 @@ func TestIPv6Interface(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = other.Close() }()
-	expect("ipv6-port-547", Fail, "bind-interfaces")
+	expect("ipv6-port-547", Fail, "only one DHCPv6 server")
+	iface.IPv6 = iface.IPv6[:1]
+	expect("ipv6-port-547", Skip, "relays")
 }
 
 func TestIPv6Firewalls(t *testing.T) {

@@ -62,13 +62,13 @@ func (u *Used) InspectIPv6(in netboot.Interface, nic netboot.NIC) Status {
 	return status
 }
 
-// addressIn returns a NIC's lowest address in a network, with the kernel's flags. It prefers usable addresses.
+// addressIn returns a NIC's lowest stable address in a network, with the kernel's flags. It prefers usable addresses.
 func addressIn(nic netboot.NIC, network netip.Prefix) (own netip.Prefix, flags int) {
 	link := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: nic.Index}}
 	all, _ := netlink.AddrList(link, netlink.FAMILY_V6) // an interrupted list is still returned
 	for _, a := range all {
 		addr, _ := netip.AddrFromSlice(a.IP) // an invalid address is in no network
-		if !network.Contains(addr) {
+		if !network.Contains(addr) || a.Flags&unix.IFA_F_TEMPORARY != 0 {
 			continue
 		}
 		tentative, wasTentative := a.Flags&unix.IFA_F_TENTATIVE, flags&unix.IFA_F_TENTATIVE
