@@ -24,6 +24,8 @@ type State struct {
 	Started time.Time `json:"started"`
 	// ExternalDHCP says that dnsmasq assigns the addresses.
 	ExternalDHCP bool `json:"external_dhcp,omitempty"`
+	// IPv6 is as in Options.
+	IPv6 bool `json:"ipv6,omitempty"`
 	// Simulated says that the rack is one for Client.Simulate.
 	Simulated bool           `json:"simulated,omitempty"`
 	Nodes     []NodeState    `json:"nodes"`
@@ -247,6 +249,7 @@ func reply(w http.ResponseWriter, answer any, err error) {
 
 func (r *rack) state() State {
 	s := State{Dir: r.Dir, PID: os.Getpid(), Accel: r.Accel, Started: r.Start, Simulated: r.Simulated, ExternalDHCP: r.ExternalDHCP}
+	s.IPv6 = r.IPv6
 	for _, n := range r.nodes {
 		now := n.state()
 		s.Nodes = append(s.Nodes, now)

@@ -60,6 +60,10 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 	defer func() { _ = ip([]string{"link del " + port}) }()
 	// The nodes' ARP caches still hold the previous fleet's MAC.
 	err = cable.inside(func() error { return ip([]string{"link set " + cableEnd + " address " + fleetCard}) })
+	if err == nil && r.IPv6 {
+		err = cable.plugIPv6(ipv6Fleet, 0)
+		defer func() { _ = ip([]string{"link del " + port + "v6"}) }()
+	}
 	if err != nil {
 		cable.ns.Close()
 		reply(w, nil, err)

@@ -76,6 +76,9 @@ func nodeConfig(o Options, n Node) ([]byte, error) {
 	if o.ExternalDHCP {
 		iface = map[string]any{"name": cableEnd, "mode": "proxy"}
 	}
+	if o.IPv6 {
+		iface = map[string]any{"name": IPv6Device, "mode": "ipv6", "ipv6": []string{ipv6Network}}
+	}
 	if o.PathMTU != ethernetMTU {
 		iface["mtu"] = o.PathMTU
 	}

@@ -56,6 +56,8 @@ type Options struct {
 	// Simulated is a rack without machines, on a network with room for thousands:
 	// Client.Simulate plays them. It needs no QEMU.
 	Simulated bool
+	// IPv6 gives simulated machines a boot network without IPv4.
+	IPv6 bool
 
 	Machines  int      // 1 to 50; default 1
 	Firmware  []string // "bios", "uefi", assigned in turn; default bios
@@ -171,6 +173,9 @@ func (o Options) validate() error {
 		inRange("virtual machines in a simulated fleet's rack", int64(o.Machines), 0, 0)
 	} else {
 		inRange("machines", int64(o.Machines), 1, maxMachines)
+	}
+	if o.IPv6 && (!o.Simulated || o.Sites > 0 || o.ExternalDHCP) {
+		errs = append(errs, errors.New("ipv6: requires a rack for a simulated fleet, without sites or an external DHCP server"))
 	}
 	inRange("memory (MB)", int64(o.MemoryMB), 64, 1<<20)
 	inRange("self-test (seconds)", int64(o.SelfTestSeconds), 0, 3600)

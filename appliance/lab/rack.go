@@ -128,6 +128,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	plan, err := json.Marshal(spec{
 		Dir: o.Dir, Binary: o.Binary, Accel: accel, Host: host, Start: r.start,
 		Restart: !o.NoRestart, ExternalDHCP: o.ExternalDHCP, Simulated: o.Simulated, PathMTU: o.PathMTU, Nodes: r.nodes, Machines: list,
+		IPv6: o.IPv6,
 	})
 	if err != nil {
 		return err

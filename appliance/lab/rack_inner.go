@@ -31,6 +31,7 @@ type spec struct {
 	Host         string    `json:"host"` // the host's network namespace, to stay out of
 	Start        time.Time `json:"start"`
 	Restart      bool      `json:"restart"`
+	IPv6         bool      `json:"ipv6"`
 	ExternalDHCP bool      `json:"external_dhcp"`
 	Simulated    bool      `json:"simulated"`
 	PathMTU      int       `json:"path_mtu"`
@@ -112,6 +113,11 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 			r.say("dhcp", "dnsmasq is serving DHCP range %s", site.renumber(pool))
 		}
 	}
+	if r.IPv6 {
+		if err := ip(bridgeCommands(ipv6Bridge)); err != nil {
+			return err
+		}
+	}
 	if hasFar(r.Machines) {
 		far, err := startFar(r.Dir, r.Machines, r.PathMTU, fail)
 		if err != nil {
@@ -133,6 +139,11 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 		}
 		if err := r.reach(cable, n.Site); err != nil {
 			return err
+		}
+		if r.IPv6 {
+			if err := cable.plugIPv6(fmt.Sprint("2001:db8:77::", i+1), i+1); err != nil {
+				return err
+			}
 		}
 		uplink := cable
 		if n.Site != 0 {

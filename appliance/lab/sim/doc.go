@@ -14,6 +14,9 @@
 // with the nodes, notice it later. That delay has its own row, "answer → noticed", and is not charged
 // to the node.
 //
+// Over IPv6 the same holds for DHCPv6. The firmware loads GRUB or the agent's unified image, and the installed OS
+// keeps the agent's address. The kernel answers echo requests while a machine has its address.
+//
 // Not simulated: iPXE's router solicitations, kernel start-up time and lease renewal. TFTP
 // retransmissions are not counted.
 package sim

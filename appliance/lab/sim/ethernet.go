@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -20,6 +21,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // ethernet is the card that all machines share.
@@ -29,6 +32,7 @@ type ethernet struct {
 	raw   *os.File
 	conn  syscall.RawConn
 	loss  float64 // of DHCP packets, each way
+	ipv6  bool    // machines use IPv6 instead of IPv4
 
 	runningOS sync.Map // the *card of each machine that runs its installed OS
 
@@ -40,7 +44,7 @@ type ethernet struct {
 }
 
 // openEthernet opens the packet socket on the named card.
-func openEthernet(device string, loss float64, seed uint64) (*ethernet, error) {
+func openEthernet(device string, ipv6 bool, loss float64, seed uint64) (*ethernet, error) {
 	link, err := netlink.LinkByName(device)
 	if err != nil {
 		return nil, fmt.Errorf("interface %s: %w", device, err)
@@ -50,9 +54,9 @@ func openEthernet(device string, loss float64, seed uint64) (*ethernet, error) {
 	if err != nil {
 		return nil, fmt.Errorf("packet socket (needs root or cap_net_raw): %w", err)
 	}
-	w := &ethernet{index: index, link: link, loss: loss, rand: rand.New(rand.NewPCG(seed, 68)), machines: map[[6]byte]chan answer{}}
+	w := &ethernet{index: index, link: link, ipv6: ipv6, loss: loss, rand: rand.New(rand.NewPCG(seed, 68)), machines: map[[6]byte]chan answer{}}
 	w.raw = os.NewFile(uintptr(fd), "packet socket")
-	if err := setUp(fd, index); err != nil {
+	if err := setUp(fd, index, ipv6); err != nil {
 		return nil, errors.Join(fmt.Errorf("packet socket on %s: %w", device, err), w.raw.Close())
 	}
 	if w.conn, err = w.raw.SyscallConn(); err != nil {
@@ -63,14 +67,19 @@ func openEthernet(device string, loss float64, seed uint64) (*ethernet, error) {
 }
 
 // setUp makes the socket receive DHCP replies to any MAC.
-func setUp(fd, index int) error {
+func setUp(fd, index int, ipv6 bool) error {
+	// The offsets assume no IP options or extension headers, which no node of ours sends.
+	var etherType, protocolAt, portAt, port uint32 = unix.ETH_P_IP, 23, 36, 68
+	if ipv6 {
+		etherType, protocolAt, portAt, port = unix.ETH_P_IPV6, 20, 56, 546
+	}
 	code, err := bpf.Assemble([]bpf.Instruction{
 		bpf.LoadAbsolute{Off: 12, Size: 2},
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.ETH_P_IP, SkipTrue: 5},
-		bpf.LoadAbsolute{Off: 23, Size: 1},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: etherType, SkipTrue: 5},
+		bpf.LoadAbsolute{Off: protocolAt, Size: 1},
 		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: unix.IPPROTO_UDP, SkipTrue: 3},
-		bpf.LoadAbsolute{Off: 36, Size: 2}, // no node of ours sends IP options
-		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: 68, SkipTrue: 1},
+		bpf.LoadAbsolute{Off: portAt, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: port, SkipTrue: 1},
 		bpf.RetConstant{Val: 0xffff},
 		bpf.RetConstant{Val: 0},
 	})
@@ -89,7 +98,7 @@ func setUp(fd, index int) error {
 	return errors.Join(
 		unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1),
 		unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}),
-		unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: swap16(unix.ETH_P_IP), Ifindex: index}),
+		unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: swap16(uint16(etherType)), Ifindex: index}),
 		unix.SetsockoptPacketMreq(fd, unix.SOL_PACKET, unix.PACKET_ADD_MEMBERSHIP, &unix.PacketMreq{Ifindex: int32(index), Type: unix.PACKET_MR_PROMISC}),
 	)
 }
@@ -111,6 +120,10 @@ type answer struct {
 // receive hands every answer to the machine it is for.
 func (w *ethernet) receive() {
 	buf, oob := make([]byte, 2048), make([]byte, 128)
+	parse := answerIn
+	if w.ipv6 {
+		parse = answerIn6
+	}
 	for {
 		var n, extra int
 		var err error
@@ -121,7 +134,7 @@ func (w *ethernet) receive() {
 		if ctlErr != nil || err != nil && !errors.Is(err, unix.EINTR) && !errors.Is(err, unix.ENETDOWN) {
 			return
 		}
-		payload, mac, ok := answerIn(buf[:max(n, 0)])
+		payload, mac, ok := parse(buf[:max(n, 0)])
 		if !ok {
 			continue
 		}
@@ -191,11 +204,14 @@ func (w *ethernet) send(mac net.HardwareAddr, from, to netip.AddrPort, payload [
 	if gone {
 		return time.Now(), nil
 	}
-	frame := etherFrame(mac, from, to, payload)
-	everybody := &unix.SockaddrLinklayer{Protocol: swap16(unix.ETH_P_IP), Ifindex: w.index, Halen: 6, Addr: [8]byte{255, 255, 255, 255, 255, 255}}
+	wrap := etherFrame
+	if w.ipv6 {
+		wrap = etherFrame6
+	}
+	frame := wrap(mac, from, to, payload)
 	ctlErr := w.conn.Write(func(fd uintptr) bool {
 		at = time.Now()
-		err = unix.Sendto(int(fd), frame, 0, everybody)
+		_, err = unix.Write(int(fd), frame)
 		return err != unix.EAGAIN && err != unix.ENOBUFS
 	})
 	return at, errors.Join(ctlErr, err)
@@ -212,18 +228,20 @@ func etherFrame(mac net.HardwareAddr, from, to netip.AddrPort, payload []byte) [
 	binary.BigEndian.PutUint16(ip[2:], uint16(20+udpLen+len(payload)))
 	copy(ip[12:], from.Addr().AsSlice())
 	copy(ip[16:], to.Addr().AsSlice())
-	sum := uint32(0)
-	for i := 0; i < 20; i += 2 {
-		sum += uint32(binary.BigEndian.Uint16(ip[i:]))
-	}
-	for sum > 0xffff {
-		sum = sum>>16 + sum&0xffff
-	}
-	binary.BigEndian.PutUint16(ip[10:], ^uint16(sum))
+	binary.BigEndian.PutUint16(ip[10:], checksum(ip))
 	binary.BigEndian.PutUint16(udp, from.Port())
 	binary.BigEndian.PutUint16(udp[2:], to.Port())
 	binary.BigEndian.PutUint16(udp[4:], uint16(udpLen+len(payload)))
 	return append(b, payload...)
+}
+
+// checksum is that of RFC 1071. It is never zero, which in UDP would mean none.
+func checksum(b []byte) uint16 {
+	sum := 0
+	for i, v := range b {
+		sum += int(v) << (8 * (1 - i%2))
+	}
+	return uint16(0xffff - sum%0xffff)
 }
 
 // card is one machine's view of the network: a pxeclient.Network.
@@ -273,6 +291,12 @@ func (c *card) SendDHCP(_ context.Context, packet []byte, to netip.AddrPort) err
 	if c.address().IsValid() && to.Addr() != netip.AddrFrom4([4]byte{255, 255, 255, 255}) {
 		from = netip.AddrPortFrom(c.address(), 68)
 	}
+	if c.ether.ipv6 {
+		from = netip.AddrPortFrom(linkLocal(c.mac), 546)
+		if err := c.ether.addAddress(from.Addr()); err != nil { // so that the kernel answers neighbor solicitations
+			return err
+		}
+	}
 	var err error
 	c.sent, err = c.ether.send(c.mac, from, to, packet)
 	return err
@@ -301,12 +325,19 @@ func (c *card) Configure(_ context.Context, addr netip.Prefix) error {
 	if c.address() == addr.Addr() {
 		return nil
 	}
-	one := &netlink.Addr{IPNet: &net.IPNet{IP: addr.Addr().AsSlice(), Mask: net.CIDRMask(32, 32)}, Flags: unix.IFA_F_NOPREFIXROUTE}
 	c.dropAddress()
-	if err := netlink.AddrAdd(c.ether.link, one); err != nil && !errors.Is(err, unix.EEXIST) {
+	if err := c.ether.addAddress(addr.Addr()); err != nil {
 		return err
 	}
 	c.addr.Store(addr.Addr())
+	return nil
+}
+
+func (w *ethernet) addAddress(addr netip.Addr) error {
+	one := &netlink.Addr{IPNet: netlink.NewIPNet(addr.AsSlice()), Flags: unix.IFA_F_NOPREFIXROUTE | unix.IFA_F_NODAD}
+	if err := netlink.AddrAdd(w.link, one); !errors.Is(err, unix.EEXIST) {
+		return err
+	}
 	return nil
 }
 
@@ -328,9 +359,15 @@ func (c *card) TFTP(_ context.Context, server netip.Addr, name string) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
-	var first head
+	first := headOf(name)
+	if isLong(name) {
+		first.stopAfter = c.short
+	}
 	n, err := from.WriteTo(&first)
 	c.bytes.Add(n)
+	if errors.Is(err, errEnough) {
+		err = nil
+	}
 	return first.b, err
 }
 
@@ -338,15 +375,32 @@ const (
 	// Responses up to whole bytes are returned complete; of longer ones only the first kept bytes.
 	whole = 64 << 10
 	kept  = 16
+	// keptToRead is enough for a GRUB script, and for the command line in the agent's unified image.
+	keptToRead = 256 << 10
 )
 
-// head keeps the beginning of what is written to it.
-type head struct{ b []byte }
+var errEnough = errors.New("the simulated machine needs no more of the file")
 
-// Write takes everything.
+// head keeps the beginning of what is written to it.
+type head struct {
+	b         []byte
+	keep      int
+	written   int64
+	stopAfter int64 // 0: it takes everything
+}
+
+func headOf(name string) head {
+	if strings.HasSuffix(name, ".cfg") || strings.HasSuffix(name, pxe.FileAgent) {
+		return head{keep: keptToRead}
+	}
+	return head{keep: kept}
+}
+
 func (h *head) Write(p []byte) (int, error) {
-	if room := kept - len(h.b); room > 0 {
-		h.b = append(h.b, p[:min(room, len(p))]...)
+	h.b = append(h.b, p[:min(h.keep-len(h.b), len(p))]...)
+	h.written += int64(len(p))
+	if h.stopAfter > 0 && h.written >= h.stopAfter {
+		return len(p), errEnough
 	}
 	return len(p), nil
 }
@@ -364,6 +418,8 @@ func (c *card) HTTP(ctx context.Context, url string) ([]byte, error) {
 	req.Header.Set("User-Agent", "iPXE/1.0.0")
 	if c.short > 0 && isLong(url) {
 		req.Header.Set("Range", fmt.Sprintf("bytes=0-%d", c.short-1))
+	} else if c.short > 0 && strings.HasSuffix(url, pxe.FileAgent) {
+		req.Header.Set("Range", fmt.Sprintf("bytes=0-%d", max(c.short, keptToRead)-1))
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
@@ -378,7 +434,7 @@ func (c *card) HTTP(ctx context.Context, url string) ([]byte, error) {
 	}
 	piece := pieces.Get().(*[]byte)
 	defer pieces.Put(piece)
-	var first head
+	first := headOf(url)
 	// The wrappers hide ReadFrom and WriteTo, which would use their own buffers.
 	n, err := io.CopyBuffer(struct{ io.Writer }{&first}, struct{ io.Reader }{resp.Body}, *piece)
 	c.bytes.Add(n)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"path"
 	"strings"
 	"sync"
@@ -51,7 +52,8 @@ type machine struct {
 	powered    time.Time
 	cameUp     bool // the system on its disk has reported
 	hostKey    string
-	pxeOff     atomic.Bool // in its BIOS settings
+	address6   netip.Prefix // that the agent was told
+	pxeOff     atomic.Bool  // in its BIOS settings
 	hung       atomic.Bool
 	volumes    atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
 	rebootRAID func() time.Duration            // likewise
@@ -145,7 +147,11 @@ func (m *machine) boot(ctx context.Context, netboot bool) error {
 		return nil
 	}
 	m.enter("firmware")
-	res, err := m.firmware(m.shape).Boot(ctx)
+	netbootBy := m.firmware(m.shape).Boot
+	if m.r.IPv6 {
+		netbootBy = m.firmware(m.shape).BootIPv6
+	}
+	res, err := netbootBy(ctx)
 	if path.Base(res.Firmware.File) == pxe.LoaderNone { // firmware goes on with its boot order
 		return m.disk(ctx, "")
 	}
@@ -258,13 +264,14 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	}
 	began := time.Now()
 	clock := func() time.Time { return cmd.Time.Add(time.Since(began)) }
+	m.address6 = cmd.Address6
 	m.enter("agent DHCP")
-	lease, err := m.firmware(pxeclient.Agent).DHCP(ctx)
+	lease, err := m.lease(ctx, pxeclient.Agent)
 	for err != nil { // as agent/boot does: round after round
 		if err := plain.Sleep(ctx, 2*time.Second); err != nil {
 			return err
 		}
-		lease, err = m.firmware(pxeclient.Agent).DHCP(ctx)
+		lease, err = m.lease(ctx, pxeclient.Agent)
 	}
 	m.enter("report")
 	begun := time.Now()
@@ -275,11 +282,12 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 		}
 		return inv
 	}
+	peerPort := netip.AddrPortFrom(lease.Addr.Addr(), 0)
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: agentVersion,
 		Trust: pin.NewVerifier(cmd.Pin, clock), Claim: cmd.Claim,
 		Collect: collect, Installer: m, Rand: m.random, Dial: m.dial,
-		Listen: func() (net.Listener, error) { return net.Listen("tcp4", lease.Addr.Addr().String()+":0") }, CacheBytes: m.r.cacheBytes(),
+		Listen: func() (net.Listener, error) { return net.Listen("tcp", peerPort.String()) }, CacheBytes: m.r.cacheBytes(),
 		Read: m.readings, ReadEvery: time.Minute, Test: m.test, Record: m.record,
 		LoadKernel: func(wire.DiskID, wire.BootEntry) error { return nil },
 		Reported:   func(string) { m.reported(ctx, begun) },

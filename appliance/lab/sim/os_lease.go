@@ -2,8 +2,8 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"time"
 
@@ -12,6 +12,14 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
+
+// lease gives the agent or the OS its address. Over IPv6, both use the address on the agent's command line.
+func (m *machine) lease(ctx context.Context, client pxeclient.Shape) (pxeclient.Lease, error) {
+	if !m.r.IPv6 {
+		return m.firmware(client).DHCP(ctx)
+	}
+	return pxeclient.Lease{Addr: m.address6}, m.card.Configure(ctx, m.address6)
+}
 
 // moveAfter changes the machine's lease after a delay.
 func (m *machine) moveAfter(ctx context.Context, delay time.Duration, old pxeclient.Lease) error {
@@ -28,6 +36,9 @@ func (m *machine) moveAfter(ctx context.Context, delay time.Duration, old pxecli
 
 // changeLease releases the lease, and requests nearby addresses until the server grants one.
 func (m *machine) changeLease(ctx context.Context, old pxeclient.Lease) (netip.Addr, error) {
+	if m.r.IPv6 {
+		return netip.Addr{}, errors.New("there are no leases over IPv6")
+	}
 	client := m.firmware(pxeclient.System)
 	for bit := range 8 {
 		hint := old.Addr.Addr().As4()
@@ -52,6 +63,6 @@ func (c *card) dropAddress() {
 	}
 	c.addr.Store(netip.Addr{})
 	c.http.CloseIdleConnections()
-	old := &netlink.Addr{IPNet: &net.IPNet{IP: addr.AsSlice(), Mask: net.CIDRMask(32, 32)}}
+	old := &netlink.Addr{IPNet: netlink.NewIPNet(addr.AsSlice())}
 	_ = netlink.AddrDel(c.ether.link, old) // it may be another machine's by now
 }

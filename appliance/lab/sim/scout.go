@@ -19,6 +19,9 @@ const scoutWait = time.Minute
 // It claims to have waited a long time, which makes every node answer (netboot/dhcp_split.go), and
 // accepts no offer.
 func scout(ctx context.Context, w *ethernet, servers int, rng *rand.Rand) error {
+	if w.ipv6 {
+		return nil // nodes answer only firmware, and would list the scout as a machine that failed to boot
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, scoutWait, fmt.Errorf("fewer than %d node(s) responded to DHCP within %s", servers, scoutWait))
 	defer cancel()
 	mac := net.HardwareAddr{0x52, 0x54, 0x02, 0x77, 0, 1}

@@ -22,6 +22,7 @@ import (
 // Options describe the fleet.
 type Options struct {
 	Device   string            // the card, "eth0"
+	IPv6     bool              // the machines have no IPv4, so Shapes must be UEFI
 	Dir      string            // for the disks of those that are installed; needed with Install
 	Machines int               // how many
 	First    int               // the number of the first one, from which its MAC and serial numbers follow
@@ -147,7 +148,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	w, err := openEthernet(o.Device, o.Loss, o.Seed)
+	w, err := openEthernet(o.Device, o.IPv6, o.Loss, o.Seed)
 	if err != nil {
 		return Result{}, err
 	}

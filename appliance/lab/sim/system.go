@@ -22,7 +22,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 		return fmt.Errorf("the node requested a local boot, but the disk is empty: %s", said(script))
 	}
 	m.enter("local boot")
-	lease, err := m.firmware(pxeclient.System).DHCP(ctx)
+	lease, err := m.lease(ctx, pxeclient.System)
 	if err != nil {
 		return fmt.Errorf("installed OS: %w", err)
 	}

@@ -132,6 +132,7 @@ func labUp(dir *string) *cobra.Command {
 	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "use dnsmasq as the DHCP server, and run the nodes in proxy mode")
 	f.BoolVar(&o.NativePXE, "native-pxe", false, "boot UEFI machines with the firmware's PXE client (TFTP) instead of the NIC's iPXE")
 	f.StringVar(&o.RTC, "rtc", "", "set the machines' hardware clocks to this `date` at power-on, for example 1970-01-01")
+	f.BoolVar(&o.IPv6, "ipv6", false, "with --fleet, give the boot network IPv6 and no IPv4")
 	f.IntVar(&o.SelfTestSeconds, "self-test", 0, "simulated POST delay on every boot, in `seconds`")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")
 	f.BoolVar(&autoApprove, "auto-approve", false, "install the first image on every machine without confirmation (affects only the rack's virtual disks)")

@@ -44,6 +44,7 @@ type fleetPlan struct {
 	Plants   []sim.Plant       `json:"plants"`
 	OS       sim.OSBehavior    `json:"os"`
 	Proxy    bool              `json:"proxy"` // the rack has an external DHCP server
+	IPv6     bool              `json:"ipv6"`
 	Models   []sim.Model       `json:"models"`
 	Image    string            `json:"image"`
 	Shapes   []pxeclient.Shape `json:"shapes"`
@@ -96,9 +97,6 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			"  lpmos image build sample\n" +
 			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			for _, s := range shapes {
-				p.Shapes = append(p.Shapes, pxeclient.Shape(s))
-			}
 			var err error
 			p.Disks, err = sim.ParseDisks(disks)
 			if err != nil {
@@ -136,6 +134,10 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err == nil {
 				nodes = len(running.Nodes)
 				p.Proxy = running.ExternalDHCP
+				if p.IPv6 && !running.IPv6 {
+					return &cli.UsageError{Err: errors.New("--ipv6: the running rack has no IPv6; start it with lpmos lab up --fleet --ipv6")}
+				}
+				p.IPv6 = running.IPv6
 			} else if cmd.Flags().Changed("site") {
 				return &cli.Hinted{Err: err, Hint: "--site needs a running rack: run lpmos lab up --fleet --sites 3 in another terminal, in this directory"}
 			} else if len(recordings) > 0 && p.BMC {
@@ -148,6 +150,12 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 				return &cli.Hinted{Err: err, Hint: "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if expected {
 				return &cli.Hinted{Err: err, Hint: "--expected needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
+			}
+			if p.IPv6 && !cmd.Flags().Changed("firmware") {
+				shapes = []string{"uefi", "uefi-http"}
+			}
+			for _, s := range shapes {
+				p.Shapes = append(p.Shapes, pxeclient.Shape(s))
 			}
 			if p.BMC && !cmd.Flags().Changed("limit") {
 				p.Limit = math.MaxInt64
@@ -194,6 +202,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.StringVar(&site, "site", "", "`name` of the site to add the machines to, on a multi-site rack (default: the first site)")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "`firmware` types to assign to the machines, round-robin: bios, uefi, uefi-http, ipxe, ipxe-uefi")
+	f.BoolVar(&p.IPv6, "ipv6", false, "boot on a network with IPv6 and no IPv4; the firmware types are uefi and uefi-http")
 	f.DurationVar(&p.Stagger, "stagger", 0, "power on the machines gradually over this period")
 	f.Float64Var(&p.Loss, "loss", 0, "drop this `fraction` of DHCP packets in each direction, for example 0.1")
 	f.StringVar(&kill, "kill-node", "", "permanently kill a node, specified as `[NAME@]WHEN`. WHEN is a delay such as 20s, or the percentage of machines that have reported, such as 50%. NAME defaults to n1")
@@ -231,6 +240,9 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	for _, s := range p.Shapes {
 		if !slices.Contains(shapesOf, s) {
 			return fmt.Errorf("--firmware %s: must be bios, uefi, uefi-http, ipxe or ipxe-uefi", s)
+		}
+		if p.IPv6 && s != pxeclient.UEFI && s != pxeclient.UEFIHTTP {
+			return fmt.Errorf("--firmware %s: only uefi and uefi-http boot over IPv6", s)
 		}
 	}
 	switch {
@@ -333,7 +345,7 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 			events = io.Discard
 		}
 		options := lab.Options{
-			Dir: abs, Reset: true, Nodes: nodes, Simulated: true, Listen: "127.0.0.1:0", Out: events, NoRestart: true,
+			Dir: abs, Reset: true, Nodes: nodes, Simulated: true, IPv6: f.plan.IPv6, Listen: "127.0.0.1:0", Out: events, NoRestart: true,
 		}
 		if err := options.Check(); err != nil {
 			return err
@@ -451,6 +463,9 @@ func labFleet() *cobra.Command {
 		}
 		if err := p.place(&options); err != nil {
 			return err
+		}
+		if p.IPv6 {
+			options.IPv6, options.Device = true, lab.IPv6Device
 		}
 		if p.Proxy {
 			options.Servers = 1 // nodes in proxy mode answer only PXE firmware
