@@ -443,6 +443,12 @@ func (n *node) record() fleet.Node {
 			r.Unprobed = append(r.Unprobed, s.Prefix.String())
 		}
 	}
+	for _, network := range n.networks6() {
+		r.Networks6 = append(r.Networks6, network.Prefix.String())
+		if network.NoProbe {
+			r.Unprobed = append(r.Unprobed, network.Prefix.String())
+		}
+	}
 	return r
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/netboot"
 )
 
 // peerService answers other nodes. They connect as soon as the log is open, which is before the
@@ -114,6 +115,11 @@ func (n *node) watchedNetworks() (watched []presence.Network) {
 			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient, NoProbe: network.NoProbe})
 		}
 	}
+	for _, network := range n.networks6() { // as in proxy mode, no node leases addresses there
+		if self, alive := n.peers.Answering(network.Prefix, netboot.ModeProxy); len(alive) > 0 && alive[0] == self {
+			watched = append(watched, network)
+		}
+	}
 	return watched
 }
 
@@ -121,5 +127,15 @@ func (n *node) servedNetworks() (served []presence.Network) {
 	for _, network := range n.networks.served() {
 		served = append(served, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient, NoProbe: network.NoProbe})
 	}
-	return served
+	return append(served, n.networks6()...)
+}
+
+// networks6 are the configured IPv6 networks. Even the attached ones are probed by echo.
+func (n *node) networks6() (all []presence.Network) {
+	for _, in := range n.networks.interfaces() {
+		for _, prefix := range in.IPv6 {
+			all = append(all, presence.Network{Prefix: prefix, Pinged: true, NoProbe: in.NoProbe})
+		}
+	}
+	return all
 }

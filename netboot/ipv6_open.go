@@ -140,6 +140,14 @@ func (s *Server) openSockets6(ctx context.Context, open *openInterface) (service
 		services = append(services, func(ctx context.Context) error { return d.serveRelays(ctx, conn) })
 	}
 
+	if !l.NoProbe {
+		serveEchoes, err := s.openEchoes6(open)
+		if err != nil {
+			return nil, err
+		}
+		services = append(services, serveEchoes)
+	}
+
 	if l.Mode == ModeOff {
 		heard, err := openFiltered(l, unix.ETH_P_IP, onlyOnLink(l, udpTo(dhcpServerPort)))
 		if err != nil {

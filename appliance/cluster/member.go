@@ -220,7 +220,7 @@ func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record fu
 		}
 		next := record()
 		sameNetworks := slices.Equal(next.Networks, self.Networks) && slices.Equal(next.Unprobed, self.Unprobed)
-		if sameNetworks && sameOptions(next, self) && slices.Equal(next.BootURLs, self.BootURLs) && next.Address == self.Address {
+		if sameNetworks && sameLeveledFields(next, self) && slices.Equal(next.BootURLs, self.BootURLs) && next.Address == self.Address {
 			continue
 		}
 		self = next
@@ -230,8 +230,9 @@ func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record fu
 	}
 }
 
-func sameOptions(a, b fleet.Node) bool {
-	return maps.EqualFunc(a.DHCPOptions, b.DHCPOptions, maps.Equal)
+// sameLeveledFields compares the fields that lower log levels do not store.
+func sameLeveledFields(a, b fleet.Node) bool {
+	return maps.EqualFunc(a.DHCPOptions, b.DHCPOptions, maps.Equal) && slices.Equal(a.Networks6, b.Networks6)
 }
 
 // announce commits this node's record, and retries until there is a majority.
@@ -270,7 +271,7 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, record func() flee
 			at, behind, known = s.Level(), strings.Join(s.Behind(fleet.Level), ", "), s.Node(self.ID)
 		})
 		switch {
-		case at >= fleet.Level && known != nil && !sameOptions(*known, self): // the lower level has dropped them
+		case at >= fleet.Level && known != nil && !sameLeveledFields(*known, self): // the lower level has dropped them
 			return announce(ctx, cluster, self, log)
 		case at >= fleet.Level:
 			return nil

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot"
@@ -47,7 +48,7 @@ func (n *Peers) networksOf(member *fleet.Node) map[netip.Prefix]bool {
 		return known.networks
 	}
 	networks := map[netip.Prefix]bool{}
-	for _, text := range member.Networks {
+	for _, text := range slices.Concat(member.Networks, member.Networks6) {
 		if network, err := netip.ParsePrefix(text); err == nil {
 			networks[network.Masked()] = true
 		}
@@ -59,8 +60,12 @@ func (n *Peers) networksOf(member *fleet.Node) map[netip.Prefix]bool {
 	return networks
 }
 
-// SameNetwork reports whether both addresses are on one network that a node serves.
+// SameNetwork reports whether both addresses are on one IPv4 network that a node serves. Over IPv6, a machine has
+// the same address at every stage, so no other address stands for it.
 func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
+	if !a.Is4() {
+		return false
+	}
 	n.view(func(st *fleet.State) {
 		for _, member := range st.Nodes() {
 			networks := n.networksOf(member)

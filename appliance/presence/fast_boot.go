@@ -100,7 +100,7 @@ func (w *FastBootWatcher) list() (machines []unheard) {
 
 func isServed(addr netip.Addr, nodes []*fleet.Node) bool {
 	for _, n := range nodes {
-		for _, network := range n.Networks {
+		for _, network := range slices.Concat(n.Networks, n.Networks6) {
 			prefix, _ := netip.ParsePrefix(network) // the zero prefix contains nothing
 			if prefix.Contains(addr) {
 				return true
@@ -184,7 +184,7 @@ func (w *FastBootWatcher) plannedAddresses(m *fleet.Machine, installedAt netip.A
 		return nil
 	}
 	at := planner.AddressesOf(t.Plan, m.Inventory.NICs, m.AgentMAC)
-	if at.AsAgent {
+	if at.AsAgent && installedAt.Is4() { // DHCPv4 does not give it the agent's IPv6 address
 		return append(at.Static, installedAt)
 	}
 	return at.Static

@@ -155,6 +155,7 @@ func (w *Watcher) list() {
 				s = &system{seen: time.Now(), reliable: !network.Pinged}
 			}
 			s.machine, s.addrs = m, addrs
+			s.reliable = s.reliable || hasAnsweredEcho(m)
 			s.needsOwnMAC = needsOwnMAC(m) && w.ARP != nil && reachesByARP(networks, addrs[0])
 			w.systems[m.Installed.TaskID] = s
 		}
@@ -169,7 +170,11 @@ func probedAddresses(st *fleet.State, m *fleet.Machine) []netip.Addr {
 	if observed, err := netip.ParseAddr(m.Installed.Address); err == nil {
 		return distinct(append([]netip.Addr{observed}, addresses(m, nil)...)) // its first lease may be another host's now
 	}
-	return addresses(m, st.Task(m.Installed.TaskID))
+	install := st.Task(m.Installed.TaskID)
+	if reported, _ := netip.ParseAddr(fleet.ReportedIP(install)); reported.Is6() {
+		return lastingAddresses6(m, install, reported)
+	}
+	return addresses(m, install)
 }
 
 // networkToProbe returns the network of a machine's probedAddresses, if this node may probe it there.

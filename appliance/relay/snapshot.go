@@ -74,7 +74,7 @@ func (c *snapshots) fill(t *Topology, s *fleet.State) {
 
 func nodeOf(record *fleet.Node) Node {
 	n := Node{ID: record.ID, Name: cmp.Or(record.Name, record.ID), Region: record.RegionID, BootURLs: record.BootURLs,
-		Served: parsePrefixes(record.Networks), Attached: parsePrefixes(record.Subnets)}
+		Served: parsePrefixes(slices.Concat(record.Networks, record.Networks6)), Attached: parsePrefixes(record.Subnets)}
 	cluster, _ := netip.ParseAddrPort(record.ClusterAddress) // a host name says nothing about subnets
 	if cluster.Addr().IsGlobalUnicast() {
 		n.ClusterAddr = cluster.Addr()

@@ -119,7 +119,7 @@ func relateOn(link Link, a, b *Node) relation {
 		return sameNetwork
 	case a.Region != b.Region:
 		return otherRegion
-	case a.isAttached(addr) && b.isAttached(addr): // they will know in a few seconds
+	case addr.Is4() && a.isAttached(addr) && b.isAttached(addr): // they will know in a few seconds
 		return sameRegion
 	}
 	return sameNetwork

@@ -75,6 +75,9 @@ type Node struct {
 	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
 	Unprobed       []string `json:"unprobed,omitempty"`        // those of them in which it may send no probes
 
+	// Networks6 are the IPv6 networks that it serves, from LevelHistory on. Unprobed applies to them too.
+	Networks6 []string `json:"networks6,omitempty"`
+
 	// DHCPOptions has the named DHCP options of each of its Networks, from LevelDefaults on.
 	// Lists are separated by commas.
 	DHCPOptions map[string]map[string]string `json:"dhcp_options,omitempty"`

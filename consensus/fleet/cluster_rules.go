@@ -245,6 +245,9 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	if s.level < LevelDefaults || len(n.DHCPOptions) == 0 {
 		n.DHCPOptions = nil
 	}
+	if s.level < LevelHistory || len(n.Networks6) == 0 {
+		n.Networks6 = nil
+	}
 	old := s.nodes[n.ID]
 	known := old != nil
 	n.StandsBy = known && old.StandsBy

@@ -46,7 +46,7 @@ const (
 	LevelDefaults = 10
 	// LevelHistory has one history of used disks, probes before a rollout's rounds, and boots in the order of the log.
 	// It also has approvals for the next boot, the network backends of images, and preconditions for replacing and cancelling.
-	// It also has tasks that run a profile's installer.
+	// It also has tasks that run a profile's installer, and the IPv6 networks of nodes.
 	LevelHistory = 11
 
 	// Level is the highest level that this build supports.

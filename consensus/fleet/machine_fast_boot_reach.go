@@ -16,7 +16,7 @@ func (s *State) reachOf(m *Machine) *planning.Reach {
 		var probed []netip.Prefix
 		watches := false
 		isKnown = isKnown || n.Level >= LevelPlans && len(n.BootURLs) > 0 // in mode direct it names no network
-		for _, text := range n.Networks {
+		for _, text := range slices.Concat(n.Networks, n.Networks6) {
 			network, _ := netip.ParsePrefix(text) // the zero prefix contains nothing
 			isKnown, watches = true, watches || network.Contains(agent)
 			if !slices.Contains(n.Unprobed, text) {

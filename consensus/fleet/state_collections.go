@@ -21,7 +21,7 @@ var collections = []collection{
 	inDirectory("api_token", people.KeptAPITokens, people.RestoreAPIToken),
 	inDirectory("code", people.KeptCodes, people.RestoreCode),
 	byName("node", func(s *State) *map[string]*Node { return &s.nodes }, func(v *Node) string { return v.ID }).
-		excusing("Address", "Version", "Level", "SeenAt", "ClusterAddress", "BootURLs", "Networks", "Unprobed", "DHCPOptions"),
+		excusing("Address", "Version", "Level", "SeenAt", "ClusterAddress", "BootURLs", "Networks", "Networks6", "Unprobed", "DHCPOptions"),
 	byName("image", func(s *State) *map[string]*Image { return &s.images }, func(v *Image) string { return v.Name }),
 	inMap("profile", func(s *State) *map[string]*Profile { return &s.profiles }, (*State).restoreProfile),
 	byName("pool", func(s *State) *map[string]*Pool { return &s.pools }, func(v *Pool) string { return v.Network }),

@@ -10,7 +10,7 @@ import (
 )
 
 // RollCall asks installed systems whether they are still there: by ARP, which no firewall drops, and
-// by ping behind relays.
+// by ping behind relays and over IPv6.
 type RollCall struct {
 	mu       sync.Mutex
 	networks map[netip.Prefix]func(netip.Addr) error // attached
@@ -139,11 +139,16 @@ func (r *RollCall) wake(sender ARPSender) {
 func (r *RollCall) Add(network netip.Prefix, send func(netip.Addr) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.makeMaps()
+	r.networks[network] = send
+}
+
+// makeMaps lets the zero RollCall be used. r.mu is held.
+func (r *RollCall) makeMaps() {
 	if r.networks == nil {
 		r.networks, r.answered = map[netip.Prefix]func(netip.Addr) error{}, map[netip.Addr]bool{}
-		r.awaited = map[chan struct{}]awaitedReply{}
+		r.awaited, r.relayed = map[chan struct{}]awaitedReply{}, map[string]pingedNetworks{}
 	}
-	r.networks[network] = send
 }
 
 // Remove forgets the networks of an interface that is closed.
@@ -156,12 +161,10 @@ func (r *RollCall) Remove(name string, attached []netip.Prefix) {
 	delete(r.relayed, name)
 }
 
-// SetRelayed replaces the relayed networks of an interface, whose attached networks were added before.
+// SetRelayed replaces the networks of an interface that are pinged.
 func (r *RollCall) SetRelayed(name string, contains func(netip.Addr) bool, ping func(netip.Addr) error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.relayed == nil {
-		r.relayed = map[string]pingedNetworks{}
-	}
+	r.makeMaps()
 	r.relayed[name] = pingedNetworks{contains, ping}
 }

@@ -62,7 +62,7 @@ func canAskSystem(p *wire.Plan, m *planning.Machine, reach *planning.Reach) bool
 		return true
 	}
 	at := AddressesOf(p, m.Inventory.NICs, m.AgentMAC)
-	return at.AsAgent && reach.Covers(reach.Agent) || slices.ContainsFunc(at.Static, reach.Covers)
+	return (at.AsAgent && reach.Agent.Is4() && reach.Covers(reach.Agent)) || slices.ContainsFunc(at.Static, reach.Covers)
 }
 
 // imageBarsFastBoot says why no machine can start the image that way, or nil. A system that cannot report
