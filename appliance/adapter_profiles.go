@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
@@ -25,6 +26,7 @@ type profileAdapter struct {
 	cluster *consensus.Node
 	files   profileFiles
 	now     func() time.Time
+	ipv4URL func(own string) string // see liveNetworks.ipv4URL; only needed for a boot over IPv6
 }
 
 // profileFiles are the files of profiles, here or at another node.
@@ -48,6 +50,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	s.cluster.View(func(st *fleet.State) {
 		if out, err = profileFor(st, m, d, node); err == nil {
 			files = st.Profile(out.Name).AllFiles()
+			out.Args = s.reachableArgs(out.Args, st.Profile(out.Name), node)
 		}
 		if err == nil && !d.BootRequest.EveryTime {
 			erasing = st.ErasingFiles(pendingBoot(st, m.MAC))
@@ -74,6 +77,19 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 		return netboot.Profile{}, err
 	}
 	return out, nil
+}
+
+// reachableArgs gives a profile that configures only IPv4 the node's IPv4 address, after a boot over IPv6 on a
+// dual-stack network. Its answer files then have that address too, because they name the one that was asked.
+func (s profileAdapter) reachableArgs(args string, p *fleet.Profile, node netip.AddrPort) string {
+	if !node.Addr().Is6() || !p.NeedsIPv4() {
+		return args
+	}
+	url := s.ipv4URL("https://" + node.String())
+	if url == "" {
+		return args
+	}
+	return strings.ReplaceAll(args, "http://"+node.String(), wire.PlainURL(url))
 }
 
 // profileFor is the profile that a machine is asked to boot, as netboot boots it.
@@ -125,6 +141,9 @@ func fillIn(st *fleet.State, p *fleet.Profile, machine *fleet.Machine, m netboot
 	out := netboot.Profile{Name: p.Name, Kind: netboot.ProfileKind(p.Kind), Kernel: url(p.Kernel), BIOS: url(p.BIOS), UEFI: url(p.UEFI)}
 	if p.Kind == fleet.ProfileRescue {
 		out.Args = "lpmos.keys=" + base + fleet.AnswerPath + token + "/" + fleet.RescueKeysFile + " lpmos.up=" + base + "/up/" + token
+		if m.Addr.Is6() {
+			out.Args += " lpmos.mac=" + m.MAC + " lpmos.address6=" + m.Addr.String() + "/64"
+		}
 		return out, nil
 	}
 	for _, f := range p.Initrds {

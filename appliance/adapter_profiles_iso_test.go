@@ -61,7 +61,7 @@ func TestWhatLiesInAnImageIsServed(t *testing.T) {
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "rocky", Kind: fleet.ProfileKernel, Args: "inst.stage2={{tree:installer.iso}}",
 		Kernel: &fleet.ProfileFile{Name: "vmlinuz", Digest: strings.Repeat("aa", 32), SizeBytes: 9},
 		Files:  []fleet.ProfileFile{{Name: "installer.iso", Digest: digest, SizeBytes: uint64(length)}}}})
-	adapter := profileAdapter{node, store, time.Now}
+	adapter := profileAdapter{node, store, time.Now, nil}
 	for path, want := range map[string]string{".treeinfo": "[general]", "Packages/l/libstdc++-11.4.1-3.el9.x86_64.rpm": "a package"} {
 		f, size, err := adapter.File(t.Context(), digest, path)
 		if err != nil {

@@ -72,7 +72,7 @@ func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
 		for _, n := range c.Nodes {
 			for range 4 {
 				wg.Go(func() {
-					p, err := profileAdapter{n, profileStore{}, time.Now}.Take(t.Context(), machine, d, at)
+					p, err := profileAdapter{n, profileStore{}, time.Now, nil}.Take(t.Context(), machine, d, at)
 					mu.Lock()
 					defer mu.Unlock()
 					if err == nil {
@@ -112,7 +112,7 @@ func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
 			return d.BootRequest != nil
 		})
 		c.Isolate(c.Others(c.Leader())[0])
-		if p, err := (profileAdapter{alone, profileStore{}, time.Now}).Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80")); err == nil {
+		if p, err := (profileAdapter{alone, profileStore{}, time.Now, nil}).Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80")); err == nil {
 			t.Errorf("it gives out %+v", p)
 		}
 	})
@@ -185,7 +185,7 @@ func TestAnInstallerIsGivenItsAnswers(t *testing.T) {
 	profileMachine(t, node)
 	machine := netboot.Machine{MAC: profileMAC}
 	d := fleetAdapter{node, time.Now}.Decide(t.Context(), machine)
-	_, err = profileAdapter{node, partialStore{}, time.Now}.Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80"))
+	_, err = profileAdapter{node, partialStore{}, time.Now, nil}.Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80"))
 	if err == nil || !strings.Contains(err.Error(), "complete copy of file linux of profile d-i") {
 		t.Errorf("with part of its files: %v", err)
 	}
@@ -218,7 +218,7 @@ func TestAScriptOfIPXEIsNotForGRUB(t *testing.T) {
 	consensustest.Propose[*fleet.Machine](t, node, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "own", Token: "tok1", By: "ann"})
 	machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120"), GRUB: true}
 	d := fleetAdapter{node, time.Now}.Decide(t.Context(), machine)
-	adapter, at := profileAdapter{node, profileStore{}, time.Now}, netip.MustParseAddrPort("10.77.0.1:80")
+	adapter, at := profileAdapter{node, profileStore{}, time.Now, nil}, netip.MustParseAddrPort("10.77.0.1:80")
 	if _, err := adapter.Take(t.Context(), machine, d, at); err == nil || !strings.Contains(err.Error(), "boots with GRUB") {
 		t.Errorf("GRUB is given it: %v", err)
 	}
@@ -237,10 +237,10 @@ func TestLoadersThatAreNotHereStartNoMachine(t *testing.T) {
 	consensustest.Propose[any](t, node, fleet.RaiseLevel{Level: fleet.Level})
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "loader-amd64", Kind: fleet.ProfileLoader, Files: []fleet.ProfileFile{
 		{Name: "ipxe-shim.efi", Digest: there, SizeBytes: 9, SignedBy: []string{"a"}}, {Name: "ipxe.efi", Digest: gone, SizeBytes: 9, SignedBy: []string{"a"}}}}})
-	if got := (profileAdapter{node, profileStore{}, time.Now}).Loaders("amd64"); len(got) != 2 {
+	if got := (profileAdapter{node, profileStore{}, time.Now, nil}).Loaders("amd64"); len(got) != 2 {
 		t.Errorf("with both here there are %v", got)
 	}
-	if got := (profileAdapter{node, profileStore{gone: images.ErrNotYet}, time.Now}).Loaders("amd64"); got != nil {
+	if got := (profileAdapter{node, profileStore{gone: images.ErrNotYet}, time.Now, nil}).Loaders("amd64"); got != nil {
 		t.Errorf("with one here there are %v", got)
 	}
 }

@@ -39,7 +39,7 @@ func asFirmware(t *testing.T, node *consensus.Node, mac string) bootsAs {
 // asFirmwareWith is asFirmware at a node that has these files of profiles.
 func asFirmwareWith(t *testing.T, node *consensus.Node, mac string, files profileFiles) bootsAs {
 	t.Helper()
-	s, err := netboot.New(netboot.Config{DataDir: t.TempDir(), BootPort: 80, Files: filesOf(t, 1), Fleet: fleetAdapter{node, time.Now}, Profiles: profileAdapter{node, files, time.Now}, Log: slog.New(slog.DiscardHandler),
+	s, err := netboot.New(netboot.Config{DataDir: t.TempDir(), BootPort: 80, Files: filesOf(t, 1), Fleet: fleetAdapter{node, time.Now}, Profiles: profileAdapter{node, files, time.Now, nil}, Log: slog.New(slog.DiscardHandler),
 		Claim: func(string, netip.Addr) (string, error) { return "claim", nil }, Pin: "pin", PathKey: [32]byte{1}})
 	if err != nil {
 		t.Fatal(err)

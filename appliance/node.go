@@ -246,6 +246,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 
 		Sealer: n.member.Identity.Secret, ShowRecoveryKey: cmp.Or(n.process.private(), &Private{}).ShowRecoveryKey,
 
+		DualStack: n.isDualStack, IPv4URL: n.networks.ipv4URL,
+
 		KeepsHostKey: firstboot.KeepsHostKey,
 		CanWait:      func(m *fleet.Machine, t *fleet.Task, ip string) bool { return n.emergency.CanWait(m, t, ip) },
 
@@ -467,7 +469,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	known := fleetAdapter{state, state.Now}
 	c = netboot.Config{
 		Interfaces: n.networks.interfaces(), DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
-		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
+		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now, n.networks.ipv4URL}, Journey: machineStates{state, n.agents}.of,
 		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: bootloader.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	c.HostFault = n.netcheck.FaultFor

@@ -91,8 +91,13 @@ func TestTheClockOfTheMachineDoesNotCount(t *testing.T) {
 func FuzzCmdline(f *testing.F) {
 	f.Add("lpmos.pin=" + strings.Repeat("ab", 32) + " lpmos.claim=AbC-_ lpmos.pin=0")
 	f.Add("lpmos.node=https://10.77.0.1:80 lpmos.mac=52:54:00:aa:bb:01 lpmos.time=1700000000")
+	f.Add("lpmos.node=https://[2001:db8::1]:80 lpmos.address6=2001:db8::5054:ff:feaa:bb01/64")
+	f.Add("lpmos.address6=::ffff:10.0.0.5/64 lpmos.address6=fe80::1%eth0/64")
 	f.Fuzz(func(t *testing.T, line string) {
 		c := ParseCmdline(line)
+		if a := c.Address6; a.IsValid() && (a.Addr().Unmap().Is4() || a.Bits() != 64) {
+			t.Fatalf("got the IPv6 address %s", a)
+		}
 		if len(c.Nodes) > wire.MaxNodes {
 			t.Fatalf("%d nodes", len(c.Nodes))
 		}

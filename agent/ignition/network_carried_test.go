@@ -28,3 +28,16 @@ func TestACarriedNetworkAndPortReachBothSystems(t *testing.T) {
 		}
 	}
 }
+
+func TestAStaticIPv6AddressOutlastsAMissingRouter(t *testing.T) {
+	t.Parallel()
+	links := []wire.Link{{Name: "nic1", MAC: "52:54:00:00:00:01", RA: true, Addresses: []string{"fd00::5/64"}}}
+	for got, want := range map[string]string{
+		keyfiles(links)[0].text:      "method=link-local\n\n[ipv6]\nmethod=auto\naddr-gen-mode=eui64\nra-timeout=2147483647\naddress1=fd00::5/64\n",
+		networkdFiles(links)[0].text: "Address=fd00::5/64\nIPv6AcceptRA=true\n",
+	} {
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("got\n%s\nwant it to end with\n%s", got, want)
+		}
+	}
+}

@@ -16,6 +16,8 @@ const (
 	keyfilePriority = -50
 	// staticMetric puts routes without a metric before all others, as networkd does.
 	staticMetric = "0"
+	// noTimeout is NetworkManager's value for infinity.
+	noTimeout = 1<<31 - 1
 )
 
 // keyfiles describes the links as in nm-settings-keyfile(5).
@@ -74,6 +76,9 @@ func keyfileDevice(f *networkFile, l wire.Link) {
 
 func keyfileAddresses(f *networkFile, l wire.Link) {
 	v4, v6 := ofFamily(l, false), ofFamily(l, true)
+	// Without a router, NetworkManager would give up such a link, static address and all. So IPv6 waits forever, and
+	// a link-local IPv4 address completes the activation, which the boot waits for.
+	mayLackRouter := l.RA && len(v6.Addresses) > 0 && !l.DHCP && !hasAddress(v4)
 	f.section("ipv4")
 	switch {
 	case l.DHCP:
@@ -84,6 +89,8 @@ func keyfileAddresses(f *networkFile, l wire.Link) {
 		f.set("method", "manual")
 		f.set("route-metric", staticMetric)
 		keyfileFamily(f, v4)
+	case mayLackRouter:
+		f.set("method", "link-local")
 	default:
 		f.set("method", "disabled")
 	}
@@ -92,6 +99,10 @@ func keyfileAddresses(f *networkFile, l wire.Link) {
 	case !hasAddress(l):
 		f.set("method", "disabled")
 		return
+	case mayLackRouter:
+		f.set("method", "auto")
+		f.set("addr-gen-mode", "eui64")
+		f.set("ra-timeout", noTimeout)
 	case l.RA:
 		f.set("method", "auto")
 	case l.DHCP6:

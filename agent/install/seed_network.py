@@ -1,13 +1,22 @@
 # Adds the settings that cloud-init has left out of the profiles which it wrote for NetworkManager, as keyfiles or as
-# ifcfg files. It runs at every boot, so it never replaces a value and edits no file twice. It must work in Python 3.6.
+# ifcfg files. It runs at every boot, so it edits no file twice. It must work in Python 3.6.
 import configparser, glob, io, os, shlex, subprocess, yaml
 
 KEYFILES = "/etc/NetworkManager/system-connections/cloud-init-"
 IFCFG_FILES = "/etc/sysconfig/network-scripts/ifcfg-"
 MARK = "# Completed by LPMOS.\n"
+IPV6_ONLY = "# IPv6 only"  # is only in configurations that LPMOS has generated
 # cloud-init loses no other setting in ifcfg files.
 IFCFG_KEYS = {"ethernet.cloned-mac-address": "MACADDR", "ipv4.route-metric": "IPV4_ROUTE_METRIC",
               "ipv6.route-metric": "IPV6_ROUTE_METRIC"}
+# cloud-init ignores router advertisements on a link with a static address, so these replace its values. Without a
+# router, NetworkManager would give up the link. So IPv6 waits forever, and a link-local IPv4 address completes the
+# activation, which the boot waits for.
+FOREVER = "2147483647"
+RA_KEYFILE = {"ipv4": {"method": "link-local"},
+              "ipv6": {"method": "auto", "may-fail": "true", "addr-gen-mode": "eui64", "ra-timeout": FOREVER}}
+RA_IFCFG = {"BOOTPROTO": "autoip", "IPV6_AUTOCONF": "yes", "IPV6_FAILURE_FATAL": "no", "IPV6_ADDR_GEN_MODE": "eui64",
+            "IPV6_RA_TIMEOUT": FOREVER}
 
 
 def route_metric(link, dhcp, default_route):
@@ -41,11 +50,32 @@ def settings_of(link, has_metrics):
     return {name: str(value) for name, value in settings.items() if value is not None}
 
 
-def complete_keyfile(text, settings, has_ports):
-    """Returns the new text, or None if nothing is missing."""
+def read_keyfile(text):
     profile = configparser.ConfigParser(interpolation=None)
     profile.optionxform = str
     profile.read_string(text)
+    return profile
+
+
+def write_keyfile(old_text, profile):
+    out = io.StringIO()
+    profile.write(out, space_around_delimiters=False)
+    return old_text.splitlines(True)[0] + out.getvalue()
+
+
+def with_advertisements(text, is_keyfile):
+    """Returns the profile of a link with only a static IPv6 address, changed to accept router advertisements."""
+    if is_keyfile:
+        profile = read_keyfile(text)
+        profile.read_dict(RA_KEYFILE)
+        return write_keyfile(text, profile)
+    kept = [line for line in text.splitlines(True) if line.partition("=")[0] not in RA_IFCFG]
+    return "".join(kept + [key + "=" + value + "\n" for key, value in RA_IFCFG.items()])
+
+
+def complete_keyfile(text, settings, has_ports):
+    """Returns the new text, or None if nothing is missing."""
+    profile = read_keyfile(text)
     missing = {name: value for name, value in settings.items() if not profile.has_option(*name.split("."))}
     if not missing:
         return None
@@ -54,9 +84,7 @@ def complete_keyfile(text, settings, has_ports):
     for name, value in missing.items():
         section, key = name.split(".")
         profile.read_dict({section: {key: value}})
-    out = io.StringIO()
-    profile.write(out, space_around_delimiters=False)
-    return text.splitlines(True)[0] + out.getvalue()
+    return write_keyfile(text, profile)
 
 
 def complete_ifcfg(text, settings, has_ports):
@@ -118,6 +146,8 @@ def repair(network_config):
         complete = complete_keyfile if path.startswith(KEYFILES) else complete_ifcfg
         completed = complete(text, settings_of(link, "metric:" in network_config), "interfaces" in link)
         completed = without_absent_device(completed or text, name)
+        if link.get("accept-ra") and link.get("addresses") and link.get("dhcp4") is False and IPV6_ONLY in network_config:
+            completed = with_advertisements(completed, path.startswith(KEYFILES))
         with open(path, "w", encoding="utf-8") as f:
             f.write(completed + MARK)
         if completed != text or link.get("link") in stale:  # a VLAN goes down with its parent

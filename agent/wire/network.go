@@ -18,7 +18,8 @@ type Link struct {
 	Routes     []LinkRoute `json:"routes,omitempty"`
 	DNS        []string    `json:"dns,omitempty"`
 
-	// Only a network that is carried over from a running OS has these. Agents that cannot read such an OS lack them.
+	// Only a network that is carried over from a running OS, or from a boot over IPv6, has these.
+	// Agents that cannot read such an OS lack them.
 	SetMAC   string   `json:"set_mac,omitempty"` // overrides the MAC of a NIC or a VLAN
 	DHCP6    bool     `json:"dhcp6,omitempty"`
 	RA       bool     `json:"ra,omitempty"` // accept router advertisements

@@ -268,3 +268,27 @@ func TestContactsOfOtherNodes(t *testing.T) {
 		t.Errorf("others are told again %v", got)
 	}
 }
+
+func TestTheNewOSMayReportByEitherFamily(t *testing.T) {
+	for _, isDualStack := range []bool{false, true} {
+		r := newRig(t)
+		r.propose(fleet.RaiseLevel{Level: fleet.Level})
+		r.s.cfg.Nodes = func(string) []string { return nil }
+		r.s.cfg.IPv4URL = func(string) string { return "https://10.77.0.1:80" }
+		r.s.cfg.DualStack = func(string, string) bool { return isDualStack }
+		session := r.caller("").Session()
+		if code, body := r.post(session, "/api/v1/agent/report", machineReport()); code != 200 {
+			t.Fatalf("%d %s", code, body)
+		}
+		r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "token-1"})
+		r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
+		g := granted(t, r.poll(session))
+		want := []string{wire.PlainURL(r.url) + "/up/token-1", "http://10.77.0.1:80/up/token-1"}
+		if isDualStack {
+			slices.Reverse(want)
+		}
+		if got := append([]string{g.PhoneHome}, g.PhoneAlso...); !slices.Equal(got, want) {
+			t.Errorf("dual stack %v: got %v, want %v", isDualStack, got, want)
+		}
+	}
+}

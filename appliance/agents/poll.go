@@ -2,6 +2,7 @@ package agents
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -126,13 +127,32 @@ func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet
 		g.HostKey = s.wantsHostKey(t.Plan)
 		return g // the new OS could not reach any address to report to
 	}
-	g.PhoneHome = wire.PlainURL(baseURL(r)) + "/up/" + t.PhoneToken
-	for i, node := range s.nodes(r) {
-		if i > 0 {
-			g.PhoneAlso = append(g.PhoneAlso, wire.PlainURL(node)+"/up/"+t.PhoneToken)
-		}
+	nodes, ipv4 := s.nodes(r), s.ipv4Nodes(baseURL(r))
+	if len(nodes) == 0 {
+		nodes = []string{baseURL(r)}
+	}
+	if m.DualStack { // the machine is then listed with its DHCP address, and not with a temporary one from SLAAC
+		nodes = slices.Concat(ipv4, nodes)
+	} else {
+		nodes = slices.Concat(nodes, ipv4)
+	}
+	g.PhoneHome = wire.PlainURL(nodes[0]) + "/up/" + t.PhoneToken
+	for _, node := range nodes[1:] {
+		g.PhoneAlso = append(g.PhoneAlso, wire.PlainURL(node)+"/up/"+t.PhoneToken)
 	}
 	return g
+}
+
+// ipv4Nodes lists the nodes for an OS that has only IPv4, although its agent has reached this node over IPv6.
+func (s *Server) ipv4Nodes(own string) []string {
+	if s.cfg.IPv4URL == nil {
+		return nil
+	}
+	url := s.cfg.IPv4URL(own)
+	if url == "" {
+		return nil
+	}
+	return wire.Nodes([]string{url}, s.cfg.Nodes(url))
 }
 
 // wantsHostKey reports whether the new OS is known to present a host key from the agent.

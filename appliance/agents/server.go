@@ -60,6 +60,10 @@ type Config struct {
 	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
 	// at the given URL. Nil means none.
 	Nodes func(own string) []string
+	// DualStack decides fleet.Machine's field of that name for an agent's address and MAC. It may be nil.
+	DualStack func(ip, mac string) bool
+	// IPv4URL returns this node's IPv4 base URL on the interface that has an IPv6 base URL, or "". It may be nil.
+	IPv4URL func(own string) string
 	// Ready says why no disk of a machine may be erased for an image or file yet. If nil, nothing waits.
 	Ready func(context.Context, *fleet.Machine, fleet.Content) error
 	// Sign signs grants with the cluster's grant key.
@@ -216,7 +220,7 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		NewID: "m-" + strings.ToLower(ulid.Make().String()), RegionID: s.cfg.Region, NodeID: s.cfg.NodeID,
 		BootID: req.BootID, SessionHash: sessionOf(r), MAC: mac.String(), BootMAC: bootMAC, IP: ip, Inventory: req.Inventory,
 		Claim: claim.ID, ClaimMAC: claim.MAC, ClaimExpires: claim.Expires, Renew: renew, ClockOff: req.ClockOff, AgentVersion: req.Version,
-		Ticket: claim.Ticket, TicketOf: claim.TicketOf,
+		Ticket: claim.Ticket, TicketOf: claim.TicketOf, DualStack: s.cfg.DualStack != nil && s.cfg.DualStack(ip, mac.String()),
 	})
 	if err != nil {
 		refuse(err)

@@ -86,6 +86,7 @@ type (
 		ClockOff     int64     `json:",omitempty"` // seconds that the machine's clock was ahead
 		AgentVersion string    `json:",omitempty"`
 		NodeID       string    `json:",omitempty"` // the node that the agent has contacted
+		DualStack    bool      `json:",omitempty"` // see Machine.DualStack
 
 		// Ticket takes the place of Claim for an agent that was not netbooted. TicketOf is its machine.
 		Ticket, TicketOf string `json:",omitempty"`

@@ -84,6 +84,9 @@ type Machine struct {
 	SessionHash string `json:"session_hash,omitempty"`
 	AgentMAC    string `json:"agent_mac,omitempty"`
 	AgentIP     string `json:"agent_ip,omitempty"`
+	// DualStack says that AgentIP is an IPv6 address on a network where AgentMAC also gets an IPv4 address. It needs
+	// LevelHistory.
+	DualStack bool `json:"dual_stack,omitempty"`
 	// AgentVersion is that agent's, for certificates.
 	AgentVersion string `json:"agent_version,omitempty"`
 	// FormerSessions were replaced by later reports, newest last. A restart loses their keys, so anyone

@@ -150,6 +150,7 @@ func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	m.displace(b.SessionHash)
 	m.BootID, m.SessionHash = b.BootID, b.SessionHash
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, at
+	m.DualStack = s.level >= LevelHistory && b.DualStack
 	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, at), b.ClockOff
 	s.serveAddress(m, at)
 	if s.level >= LevelConsent {

@@ -26,6 +26,12 @@ func (k keeper) Make(in planning.Input) (wire.Plan, error) {
 	if in.Settings.Profile != "" {
 		return k.planInstaller(in)
 	}
+	// An approved task is planned again when its agent reports, and by then the boot has worked.
+	if !in.Advice.AgentWaits && !in.Advice.Relayed && in.Approved == nil {
+		if err := k.before.checkNetbootOverIPv6(k.machineOf(in)); err != nil {
+			return wire.Plan{}, err
+		}
+	}
 	return k.makeOrKeep(in)
 }
 

@@ -298,17 +298,28 @@ func (k keeper) planInstaller(in planning.Input) (wire.Plan, error) {
 		}
 	}
 	s, p := k.before, k.before.Profile(in.Settings.Profile)
-	m := *cmp.Or(s.machines[in.Machine.ID], &Machine{Name: in.Machine.Name})
-	m.Inventory, m.IDs.UUID, m.IDs.Serial = in.Machine.Inventory, in.Machine.UUID, in.Machine.Serial // a report may be new
+	m := k.machineOf(in)
 	if m.BootsByVirtualMedia() || in.Advice.Relayed {
 		return wire.Plan{}, refuse(Conflict, "profile %s requires a network boot, but machine %s is set to boot in another way; install an image instead", p.Name, m.Name)
 	}
-	if err := p.fits(&m, s); err != nil {
+	if err := p.fits(m, s); err != nil {
 		return wire.Plan{}, err
 	}
 	plan, err := k.makeOrKeep(in)
 	if err != nil {
 		return plan, err
 	}
-	return plan, s.checkValues(p, &m, sampleValues().WithPlan(&plan), s.WithPaths(&m, plan.Disks()))
+	return plan, s.checkValues(p, m, sampleValues().WithPlan(&plan), s.WithPaths(m, plan.Disks()))
+}
+
+// machineOf returns a copy of the input's machine with its latest report, which may not be in the state yet.
+func (k keeper) machineOf(in planning.Input) *Machine {
+	reported := in.Machine
+	m := *cmp.Or(k.before.machines[reported.ID], &Machine{Name: reported.Name})
+	m.Inventory, m.IDs.UUID, m.IDs.Serial = reported.Inventory, reported.UUID, reported.Serial
+	if reported.AgentIPv6 != "" {
+		m.AgentMAC, m.AgentIP = reported.AgentMAC, reported.AgentIPv6
+	}
+	m.DualStack = !reported.IPv6Only
+	return &m
 }

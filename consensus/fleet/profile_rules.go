@@ -92,6 +92,9 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	if m.Inventory == nil {
 		return nil
 	}
+	if err := s.checkProfileOverIPv6(m, p); err != nil {
+		return err
+	}
 	switch f, arch := m.Inventory.Firmware, m.Inventory.CPU.Arch; {
 	case p.Kind == ProfileAgent:
 		return nil // the agent has already run there

@@ -174,6 +174,12 @@ var reviewSituations = map[string]struct {
 		refuse: []string{"install", "waiting batch", "task", "preview", "profile", "installer"}, areUnaffected: []string{"erase", "pool", "raid"}},
 	"out of service": {says: "out of service", refuse: []string{"install", "erase", "waiting batch", "task", "preview", "profile", "installer", "pool", "raid"},
 		arise: func(r reviewRack) { r.ask("PUT /machines/m0", `{"out_of_service":"fan"}`, 200) }},
+	"behind a DHCPv6 relay": {says: "only the agent can boot", refuse: []string{"profile", "installer"},
+		areUnaffected: []string{"install", "erase", "waiting batch", "task", "preview", "pool", "raid"},
+		arise: func(r reviewRack) {
+			r.serveIPv6(false)
+			r.propose(reportOverIPv6(relayedIPv6, "second"))
+		}},
 	"assigned preset": {says: "ignores the machine's assigned preset", areUnaffected: []string{"erase", "pool", "raid"},
 		arise: func(r reviewRack) {
 			r.ask("PUT /presets/db", `{"image":"tiny"}`, 200)

@@ -376,6 +376,37 @@ func takesIPv6(t *testing.T, c cloudInit) {
 	}
 }
 
+func TestRenderersTakeTheAgentsAddress(t *testing.T) { withEachCloudInit(t, takesTheAgentsAddress) }
+
+func takesTheAgentsAddress(t *testing.T, c cloudInit) {
+	m := sixCards()
+	m.AgentIPv6, m.IPv6Only, m.DNS = agentIPv6, true, nil
+	p, err := networkFor(settings.Settings{}, m, &planning.Image{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := c.render(t, networkYAML(p.links, forNetplan))
+	for renderer, wanted := range map[string][]string{
+		"netplan/run":     {"IPv6AcceptRA=yes"},
+		"eni":             {"inet6 static", "accept_ra 1"},
+		"sysconfig":       {"BOOTPROTO=autoip", "IPV6_AUTOCONF=yes", "IPV6_RA_TIMEOUT=2147483647"},
+		"network-manager": {"method=link-local", "[ipv6]\nmethod=auto\nmay-fail=true", "ra-timeout=2147483647"},
+		"networkd":        {"DHCP=no"}, // it accepts router advertisements by default
+	} {
+		written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
+		for _, want := range append(wanted, agentIPv6+"/64") {
+			if !strings.Contains(written, want) {
+				t.Errorf("%s lacks %q:\n%s", renderer, want, written)
+			}
+		}
+		for _, unwanted := range []string{"inet dhcp", "BOOTPROTO=dhcp", "DHCP=ipv4", "IPv6AcceptRA=False"} {
+			if strings.Contains(written, unwanted) {
+				t.Errorf("%s has %q:\n%s", renderer, unwanted, written)
+			}
+		}
+	}
+}
+
 // render converts a network configuration with each of cloud-init's renderers, and with netplan.
 func (c cloudInit) render(t *testing.T, config string) (dir string) {
 	t.Helper()

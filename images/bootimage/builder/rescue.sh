@@ -71,6 +71,12 @@ serve_ssh() {
 for card in /sys/class/net/*; do
   card=${card##*/}
   [ "$card" = lo ] && continue
+  # After a boot over IPv6, the boot NIC keeps its address. Without duplicate detection, that address is usable as
+  # soon as the link is, so the report does not leave from the link-local one. Router advertisements add the routes.
+  if [ -n "$(argument address6)" ] && [ "$(cat "/sys/class/net/$card/address")" = "$(argument mac)" ]; then
+    echo 0 >"/proc/sys/net/ipv6/conf/$card/accept_dad"
+    ip -6 address add "$(argument address6)" dev "$card" || say "Failed to give $card the address $(argument address6)."
+  fi
   ip link set "$card" up
   udhcpc -b -i "$card" -s /usr/share/udhcpc/default.script -t 5 -T 2 >/dev/null 2>&1 &
 done
