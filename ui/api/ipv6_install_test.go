@@ -179,3 +179,12 @@ func TestABIOSMachineIsRefusedOnceNoNodeServesIPv4(t *testing.T) {
 		})
 	}
 }
+
+func TestAMachineThatLeftIPv4IsNotListedAtItsOldLease(t *testing.T) {
+	r := newReviewRack(t)
+	overIPv4 := reviewReport(0, "second")
+	overIPv4.IP = "10.9.0.5"
+	r.propose(overIPv4)
+	r.propose(reportOverIPv6(attachedIPv6, "third"))
+	r.ask("GET /machines/m0", "", 200, `"current_address":"`+attachedIPv6+m0Interface+`"`)
+}
