@@ -14,7 +14,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// PutMachines declares machines or changes their records. An edit that is refused stops no other.
+// PutMachines declares machines or changes their records. An edit that is refused stops no other,
+// unless the edits are an Assignment.
 // The result is an []EditResult in the same order; it is too large to keep for a repeat, which gets nil.
 type PutMachines struct{ Edits []MachineEdit }
 
@@ -49,6 +50,9 @@ type MachineEdit struct {
 
 	// The ids of the machines that give up Name and Address for this one. PlanList fills them in.
 	NameFrom, AddressFrom string `json:",omitempty"`
+
+	// Assignment is set in all edits of a command or in none. It needs LevelHistory.
+	Assignment *Assignment `json:",omitempty"`
 }
 
 // ip is the edit's address without its prefix length, or "".
@@ -84,6 +88,9 @@ func (r *EditResult) warn(format string, args ...any) {
 func (b PutMachines) apply(s *State, c Command) (any, error) {
 	if len(b.Edits) > MaxEdits {
 		return nil, invalid("", "cannot change more than %d machines in one request", MaxEdits)
+	}
+	if err := s.checkAssignment(b.Edits, c.At); err != nil {
+		return nil, err
 	}
 	results := slices.Grow([]EditResult(nil), len(b.Edits))
 	changed := make([]EditResult, 0, len(b.Edits))

@@ -34,10 +34,11 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 	if a.Action == shared.ActionBootForCheck && len(machines) > fleet.MaxBatch {
 		return nil, fieldProblem("select", fmt.Sprintf("at most %d machines can be checked at a time, but %d are selected; select fewer machines", fleet.MaxBatch, len(machines)))
 	}
-	out := make([]types.Outcome, len(machines))
 	if a.Action == "edit" {
-		return &struct{ Body types.Outcomes }{types.Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)
+		edited, err := s.editAll(ctx, a, machines)
+		return &struct{ Body types.Outcomes }{edited}, err
 	}
+	out := make([]types.Outcome, len(machines))
 	commands := make([]fleet.Body, len(machines))
 	spares := make([]fleet.Spare, len(machines))
 	var shutdowns shutdownCount
@@ -119,8 +120,6 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 		return types.NewProblem(http.StatusForbidden, "only an admin can create BMC accounts")
 	case a.Action == actionCreateAccount && s.cfg.BMCs == nil:
 		return types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
-	case a.Action == "edit" && a.DryRun:
-		return fieldProblem("dry_run", "the edit action does not support dry_run; import a host list with dry_run instead")
 	case a.Action == shared.ActionAddToPool && !a.DryRun:
 		return fieldProblem("dry_run", "add_to_pool is only a preview; send the machines in the selected field of PUT /pools/{name}")
 	case a.Action == "edit" && a.Record == nil:
@@ -154,23 +153,34 @@ func commandFor(a types.MachinesAction, m *fleet.Machine, by string) fleet.Body 
 	return nil
 }
 
-// editAll applies one record to each machine and fills in the outcomes.
-func (s *Server) editAll(ctx context.Context, machines []*fleet.Machine, r types.MachineRecord, out []types.Outcome) error {
-	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || r.Address != nil && *r.Address != "") {
-		return fieldProblem("record", "names, MACs, serials and IP addresses must be unique; import a host list to set them on multiple machines")
+// editAll applies one record to each machine.
+func (s *Server) editAll(ctx context.Context, a types.MachinesAction, machines []*fleet.Machine) (types.Outcomes, error) {
+	r := *a.Record
+	hasOneAddress := r.Address != nil && *r.Address != "" && !strings.Contains(*r.Address, "{")
+	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || hasOneAddress) {
+		return types.Outcomes{}, fieldProblem("record", "names, MACs, serials and IP addresses must be unique; "+
+			"use an address pattern such as 10.0.7.{11..50}/24, or import a host list to set them on multiple machines")
 	}
 	e, err := s.editOf(ctx, r)
 	if err != nil {
-		return err
+		return types.Outcomes{}, err
 	}
+	patterns, err := addressPatterns(e)
+	if err != nil {
+		return types.Outcomes{}, err
+	}
+	if len(patterns) > 0 {
+		return s.assignAddresses(ctx, a, machines, e, patterns)
+	}
+	out := make([]types.Outcome, len(machines))
 	var edits []fleet.MachineEdit
 	for i, m := range machines {
 		e.MachineID, out[i] = m.ID, types.Outcome{MachineID: m.ID, Name: m.Name}
 		edits = append(edits, e)
 	}
-	results, err := s.edit(ctx, edits, false)
+	results, err := s.edit(ctx, edits, a.DryRun)
 	for i, r := range results {
 		describeOutcome(&out[i], r)
 	}
-	return err
+	return types.Outcomes{Machines: out}, err
 }

@@ -226,6 +226,9 @@ func ReportOutcomes(n *cli.Node, cmd *cobra.Command, outcomes []types.Outcome) e
 
 func OutcomeDetail(o types.Outcome) string {
 	parts := slices.Clone(o.Changes)
+	if len(o.Replaces) > 0 {
+		parts = append(parts, "REPLACES "+strings.Join(o.Replaces, ", "))
+	}
 	for _, warning := range o.Warnings {
 		parts = append(parts, "WARNING: "+warning)
 	}

@@ -23,7 +23,7 @@ type recordFlags struct {
 	macs, labels, dns, dhcp []string
 	otherAddresses          []string
 	serial                  string
-	inService               bool
+	inService, dryRun, yes  bool
 }
 
 func (r *recordFlags) add(cmd *cobra.Command) {
@@ -118,8 +118,11 @@ func machineSet(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	var filter string
 	cmd := &cobra.Command{Use: "set MACHINE…|--select FILTER", Short: "Change machines' labels, addresses and notes, or take them out of service",
-		Long: "Changes only the fields you specify. An empty value, as in --note '', clears a field, and --label KEY= removes a label. For BMC settings, use lpmos machine bmc.",
+		Long: "Changes only the fields you specify. An empty value, as in --note '', clears a field, and --label KEY= removes a label. For BMC settings, use lpmos machine bmc.\n\n" +
+			"--address, --address6 and --label accept an address pattern, such as '10.0.7.{11..50}/24'. Machines get the free addresses in the " +
+			"order of their names, and keep an address that fits. Protected machines are left out. If there are too few addresses, nothing changes.",
 		Example: "  lpmos machine set web-01 --address 10.0.0.51 --label rack=r7,unit=12\n  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1\n" +
+			"  # Give a rack static IP addresses\n  lpmos machine set --select rack=r7 --address '10.0.7.{11..50}/24'\n" +
 			"  # Send each machine its hostname over DHCP\n  lpmos machine set --select rack=r7 --dhcp 'hostname={name}'\n" +
 			"  # Serve the same IP address to both ports of a bond\n  lpmos machine set web-01 --bond-macs 52:54:00:12:34:56,52:54:00:12:34:57",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -130,10 +133,12 @@ func machineSet(node *cli.Node) *cobra.Command {
 			if reflect.ValueOf(rec).IsZero() {
 				return &cli.UsageError{Err: errors.New("specify a field to change, such as --note or --address")}
 			}
-			return editMachines(node, cmd, c, args, filter, rec)
+			return editMachines(node, cmd, c, args, filter, rec, flags)
 		})}
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&flags.inService, "in-service", false, "undo --out-of-service")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "show the changes without applying them")
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "let an address pattern replace existing addresses without asking")
 	confirm.ConfirmFlag(cmd, "pool machines that will be erased as a result of --in-service")
 	confirm.SelectFlag(cmd, &filter)
 	return cmd
@@ -165,17 +170,21 @@ func machineRename(node *cli.Node) *cobra.Command {
 		})}
 }
 
-func editMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, names []string, filter string, rec types.MachineRecord) error {
+func editMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, names []string, filter string, rec types.MachineRecord, flags recordFlags) error {
 	sel, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
 	if err != nil {
 		return err
+	}
+	edit := types.MachinesAction{Selection: sel, Action: "edit", Record: &rec}
+	if flags.dryRun {
+		return previewEdit(n, cmd, c, edit)
 	}
 	if rec.OutOfService != nil && *rec.OutOfService == "" {
 		if err := confirmInService(cmd, c, sel); err != nil {
 			return err
 		}
 	}
-	return confirm.ActOnMachines(n, cmd, c, types.MachinesAction{Selection: sel, Action: "edit", Record: &rec})
+	return applyEdit(n, cmd, c, edit, flags.yes)
 }
 
 func showRecord(w io.Writer, r types.Machine) {

@@ -15,4 +15,6 @@ const (
 	ErrorPoolBusy         = "pool_busy"         // the pool has enough suitable machines, but too few are free
 	ErrorPoolTooSmall     = "pool_too_small"    // the pool has too few suitable machines, even counting those in use
 	ErrorPowerInProgress  = "power_in_progress" // a BIOS change has to wait for a power action
+
+	ErrorReplacesAddresses = "replaces_addresses" // an address pattern needs a confirmation
 )

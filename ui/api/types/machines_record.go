@@ -50,6 +50,8 @@ type Outcome struct {
 
 	Certificate *CertificateChange `json:"certificate,omitempty" doc:"Fingerprints of the BMC's previously trusted TLS certificate and its new certificate. Only returned by the trust_certificates action"`
 
+	Replaces []string `json:"replaces,omitempty" doc:"Existing addresses and label values that an address pattern replaces"`
+
 	Edit fleet.EditResult `json:"-"` // of a record
 
 	Cancellation *Cancellation `json:"cancellation,omitempty" doc:"What cancelling the open task leaves behind. Only returned by the cancel action"`

@@ -7,9 +7,8 @@ import { accountQuestion, createAccount } from '../bmc/account.js';
 import { certificatesQuestion } from '../bmc/certificates.js';
 import { ask, errorNote, open as askAboutTask, pendingErases, show } from '../lib/dialogs.js';
 import { askWithEffects } from '../power/effects.js';
-import { field, options, textInput } from '../lib/fields.js';
+import { field, options } from '../lib/fields.js';
 import { h } from '../lib/html.js';
-import { parseLabels } from '../lib/labels.js';
 import { powerQuestion, restartChoice } from '../power/questions.js';
 import { styles } from '../lib/styles.js';
 import { plural } from '../lib/text.js';
@@ -77,13 +76,6 @@ const questions = {
     title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'Approved installs will be able to erase disks on the selected machines again.',
     body: pendingErases(rows.map((r) => r.machine)),
   }),
-  label(which) {
-    const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });
-    return {
-      title: `Label ${which}`, button: 'Set labels', request: () => ({ action: 'edit', record: { labels: parseLabels(input.value) } }),
-      body: [field('labels', 'Labels', input, 'Other labels are kept. To remove a label, leave its value empty: role=')],
-    };
-  },
   async boot(which, rows) {
     const restart = restartChoice(rows);
     /** @type {API.ProfileList} */
@@ -181,6 +173,10 @@ export async function run(app, action, ids) {
     }
     if (action === 'cancel') {
       await app.dialog('batch/cancel', (m) => m.cancelSelected(rows, ids));
+      return;
+    }
+    if (action === 'label') {
+      await app.dialog('batch/edit', (m) => m.askToEdit(ids, rows.map((r) => r.name)));
       return;
     }
     if (action === 'retry' && await retryAndReview(app, rows)) return;

@@ -28,7 +28,7 @@ const actions = [
   { act: 'trust_certificates', label: 'Trust certificates…', hint: 'Accept changed BMC certificates', role: 'admin' },
   { act: 'create_bmc_account', label: 'Create BMC accounts…', hint: 'Use the agent to create a BMC account for LPMOS', role: 'admin' },
   rule,
-  { act: 'label', label: 'Label…', hint: 'Set or remove labels, such as rack=r7' },
+  { act: 'label', label: 'Edit labels and addresses…', hint: 'Set labels, or assign IP addresses from a pattern' },
   { act: 'add_to_pool', label: 'Add to pool…', hint: 'Let users allocate these machines', role: 'admin' },
   { act: 'out_of_service', label: 'Take out of service…', hint: 'Block installs and record a reason' },
   { act: 'in_service', label: 'Return to service…', hint: 'Allow installs again' },
