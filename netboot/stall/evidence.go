@@ -119,6 +119,8 @@ func (l evidence) loads() (got loads) {
 			got.started = true
 		case s.Step == event.StepScript, s.Step == event.StepServed && !pxe.IsLoader(s.File), leavesToDisk(s):
 			got = loads{}
+		case s.Step == event.StepServed && pxe.IsGRUB(s.File) && pxe.IsShim(got.last.File):
+			got.last = s // shim fetches GRUB, so both are one attempt
 		case s.Step == event.StepServed:
 			if got.n++; got.n == 1 {
 				got.first = s

@@ -28,6 +28,7 @@ func TestStalls(t *testing.T) {
 	missing := event.Event{Kind: event.KindTFTP, Step: event.StepMissing, File: "pxelinux.0"}
 	full := event.Event{Kind: event.KindDHCP, Step: event.StepDiscover, Stage: pxe.StagePXE, Platform: "bios", End: event.EndNoAddress, Text: "requested an address, but there are no free addresses in 10.77.0.100-10.77.0.199"}
 	ofGRUB := func(s *event.Event) { s.File = pxe.LoaderGRUBARM64 }
+	shim, grub := but(loaded, ofFile(pxe.LoaderShim)), but(loaded, ofFile(pxe.LoaderGRUB))
 	arm := event.Event{Kind: event.KindDHCP, Step: event.StepAck, Stage: pxe.StagePXE, Platform: "uefi", End: event.EndNoLoader, Firmware: "UEFI arm64 PXE firmware"}
 	// As logged for firmware that is left to its disk.
 	none := pxe.LoaderNone + event.NoneSuffix + ": and why"
@@ -112,6 +113,8 @@ func TestStalls(t *testing.T) {
 		"the second time is soon enough":                {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}}, now: 31, id: "loader-silent", says: "2 times"},
 		"a loader that has started":                     {seen: whole[:4], now: 30},
 		"three times is a loop":                         {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 42, id: "loader-loop", says: "loaded snponly.efi 3 times in 40 s"},
+		"a refused loader, then shim and GRUB":          {seen: []seenAt{{1, loaded}, {20, pxeAck}, {21, shim}, {22, grub}}, now: 23},
+		"three times with shim too":                     {seen: []seenAt{{1, shim}, {2, grub}, {21, shim}, {22, grub}, {41, shim}, {42, grub}}, now: 43, id: "loader-loop", says: "grubx64.efi 3 times"},
 		"a loop that has ended in nothing":              {seen: []seenAt{{0, pxeAck}, {1, loaded}, {20, pxeAck}, {21, loaded}, {40, pxeAck}, {41, loaded}}, now: 3600, id: "loader-loop"},
 		"iPXE that loads itself":                        {seen: []seenAt{{0, pxeAck}, {1, loaded}, {3, but(taken, func(s *event.Event) { s.Stage = pxe.StageIPXE })}, {4, loaded}, {6, ipxeAck}, {7, loaded}}, now: 8, id: "chainload-loop", says: "iPXE keeps loading itself"},
 		"iPXE that may yet find its link":               {seen: with(whole[:3], seenAt{3, autoexec}), now: 42},
