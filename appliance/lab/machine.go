@@ -20,6 +20,7 @@ type Machine struct {
 	Firmware  string `json:"firmware"` // "bios" or "uefi"
 	NativePXE bool   `json:"native_pxe,omitempty"`
 	HTTPSBoot bool   `json:"https_boot,omitempty"`
+	IPv6PXE   bool   `json:"ipv6_pxe,omitempty"`
 	MemoryMB  int    `json:"memory_mb"`
 	CPUs      int    `json:"cpus"`
 	CPUModel  string `json:"cpu_model,omitempty"`
@@ -117,8 +118,9 @@ func machines(o Options) []Machine {
 		m.SelfTestSeconds = o.SelfTestSeconds
 		m.TPM = o.TPM
 		m.HTTPSBoot = o.HTTPSBoot && m.Firmware == "uefi"
+		m.IPv6PXE = o.IPv6PXE && m.Firmware == "uefi"
 		m.SecureBoot = o.SecureBoot && m.Firmware == "uefi"
-		m.NativePXE = (o.NativePXE || o.HTTPSBoot || o.SecureBoot) && m.Firmware == "uefi"
+		m.NativePXE = (o.NativePXE || o.IPv6PXE || o.HTTPSBoot || o.SecureBoot) && m.Firmware == "uefi"
 		for d := range o.Disks {
 			disk := Disk{
 				Path:   filepath.Join(m.Dir, fmt.Sprintf("disk%d.raw", d)),

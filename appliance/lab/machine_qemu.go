@@ -90,6 +90,9 @@ func qemuArgs(m Machine, accel string) []string {
 	if m.SecureBoot { // that firmware writes its variables only in SMM
 		a = append(a, "-machine", "smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on")
 	}
+	if m.IPv6PXE {
+		a = append(a, "-fw_cfg", "name=opt/org.tianocore/IPv4PXESupport,string=n")
+	}
 	if m.HTTPSBoot {
 		a = append(a, "-fw_cfg", "name=etc/edk2/https/cacerts,file="+m.Trusts())
 		for _, version := range []string{"4", "6"} {

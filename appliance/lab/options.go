@@ -63,6 +63,7 @@ type Options struct {
 	Firmware  []string // "bios", "uefi", assigned in turn; default bios
 	NativePXE bool     // UEFI machines use OVMF's own PXE (TFTP), not the iPXE in the card's ROM
 	HTTPSBoot bool     // UEFI machines boot only over HTTPS, and trust Machine.Trusts
+	IPv6PXE   bool     // UEFI machines use OVMF's own PXE, and only over IPv6
 	MemoryMB  int      // default 1024
 	CPUs      int      // default 2, or 1 if the host has fewer than two cores for each machine
 	CPUModel  string   // what QEMU emulates when it has no KVM: QuickCPU, or one of its own models; default max

@@ -99,6 +99,10 @@ func (r *rack) startARM64(m lab.MachineState, vars, iso string) (powerOff func()
 	ownVars := filepath.Join(r.t.TempDir(), "vars.fd")
 	disk := m.Disks[0]
 	r.do(shell(`cp --sparse=always "$1" "$2"; truncate -s "$3" "$4"`, vars, ownVars, strconv.FormatInt(disk.Bytes, 10), disk.Path))
+	unusedPXE := "IPv6PXESupport"
+	if m.IPv6PXE {
+		unusedPXE = "IPv4PXESupport"
+	}
 	enterRack := []string{"-t", strconv.Itoa(r.state().PID), "-n"}
 	args := []string{
 		"qemu-system-aarch64", "-nodefaults", "-display", "none", "-machine", "virt", "-accel", "tcg", "-m", "1024",
@@ -106,7 +110,7 @@ func (r *rack) startARM64(m lab.MachineState, vars, iso string) (powerOff func()
 		"-uuid", m.UUID, "-smbios", "type=1,serial=" + m.Serial,
 		"-chardev", "file,id=console,append=on,path=" + m.SerialLog, "-serial", "chardev:console",
 		"-drive", "if=pflash,format=raw,readonly=on,file=" + aavmfCode, "-drive", "if=pflash,format=raw,file=" + ownVars,
-		"-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n",
+		"-fw_cfg", "name=opt/org.tianocore/" + unusedPXE + ",string=n",
 		"-netdev", "tap,id=net,script=no,downscript=no,ifname=" + m.Tap,
 		"-device", "virtio-net-pci,netdev=net,romfile=,mac=" + m.MAC, // no iPXE ROM, so the firmware's own PXE runs
 		"-drive", "if=none,id=disk,format=raw,cache=unsafe,discard=unmap,file=" + disk.Path,
