@@ -108,6 +108,7 @@ var parts = []struct {
 	{"dhcp", benchDHCP},
 	{"http", benchHTTP},
 	{"boot", benchBoot},
+	{"boot6", benchBoot6},
 }
 
 // run makes the wire and measures one part after the other.
@@ -120,7 +121,7 @@ func run(args []string) error {
 	f.DurationVar(&o.delay, "delay", 30*time.Millisecond, "round-trip time of the distant TFTP client")
 	f.StringVar(&o.only, "only", "", "servers to measure, by name; all by default")
 	f.IntVar(&o.rounds, "rounds", 1, "measurements of each, of which the median counts")
-	f.StringVar(&o.parts, "parts", "", "what to measure, of tftp, dhcp, http and boot; all by default")
+	f.StringVar(&o.parts, "parts", "", "what to measure, of tftp, dhcp, http, boot and boot6; all by default")
 	f.DurationVar(&o.seconds, "seconds", 6*time.Second, "how long a run of the DHCP part takes")
 	f.IntVar(&o.rate, "rate", 0, "leases a second that the DHCP part asks for, instead of searching for the maximum")
 	f.StringVar(&o.dir, "dir", "/var/tmp", "where the servers keep their leases and files; /dev/shm takes the disk out of the figures")
