@@ -9,11 +9,11 @@ import (
 	"path"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/pefile"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // BootIPv6 is Boot over IPv6, where UEFI firmware loads either the agent's unified image or GRUB, and never iPXE.
+// The unified image is returned as NBP, with the command line still inside.
 func (c *Client) BootIPv6(ctx context.Context) (res Result, err error) {
 	if c.Shape != UEFI && c.Shape != UEFIHTTP {
 		return res, fmt.Errorf("client type %q cannot boot over IPv6", c.Shape)
@@ -32,7 +32,6 @@ func (c *Client) BootIPv6(ctx context.Context) (res Result, err error) {
 	}
 	if path.Base(file.Path) == pxe.FileAgent {
 		res.Outcome = Kernel
-		res.Cmdline = strings.TrimSpace(string(pefile.Sections(res.NBP)[".cmdline"]))
 		return res, nil
 	}
 	if err := c.runGRUB(ctx, &url.URL{Scheme: "tftp", Host: file.Host, Path: "/grub/x86_64-efi/grub.cfg"}, &res); err != nil {

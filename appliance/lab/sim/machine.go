@@ -16,6 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
+	"github.com/lpmos/lpmos/agent/pefile"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -162,6 +163,9 @@ func (m *machine) boot(ctx context.Context, netboot bool) error {
 	case pxeclient.Kernel:
 		if strings.Contains(res.Script, "LPMOS: booting profile") {
 			return m.runProfile(ctx, res.Script)
+		}
+		if path.Base(res.Firmware.File) == pxe.FileAgent {
+			res.Cmdline = string(pefile.Sections(res.NBP)[".cmdline"])
 		}
 		return m.agent(ctx, res.Cmdline)
 	case pxeclient.Disk:
