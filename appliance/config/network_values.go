@@ -17,7 +17,10 @@ import (
 // The cluster stores a network's settings as text, under the keys of the configuration file.
 
 // storedKeys are the settings that the cluster can store.
-var storedKeys = []string{"range", "router", "dns", "ntp", "domain", "lease_time", "permanent_lease_time", "only_listed", "relays"}
+var storedKeys = []string{
+	"range", "router", "dns", "ntp", "domain", "search", "routes", "mtu",
+	"lease_time", "permanent_lease_time", "only_listed", "relays",
+}
 
 // NetworkError says why a stored network is invalid, or does not fit a node.
 type NetworkError struct {
@@ -73,6 +76,13 @@ func (n Network) checkHosts(network netip.Prefix) error {
 			return fmt.Errorf("machines cannot reach a server at %s; use its IP address on the network", addr)
 		}
 	}
+	for _, text := range allValues(n.Routes) {
+		route, err := netboot.ParseRoute(text)
+		isOnLink := route.Via.IsUnspecified() // RFC 3442
+		if err == nil && !isOnLink && (!network.Contains(route.Via) || plain.IsNetworkEnd(network.String(), route.Via)) {
+			return fmt.Errorf("%s is not a host in %s, so machines cannot use it as a router", route.Via, network)
+		}
+	}
 	return nil
 }
 
@@ -92,6 +102,18 @@ func (n *Network) set(key, text string) error {
 		n.Relays = Several(text).All()
 	case "domain":
 		n.Domain = text
+	case "search":
+		n.Search = Several(text).All()
+	case "routes":
+		n.Routes = nil
+		if text != "" {
+			n.Routes = allValues([]string{text})
+		}
+	case "mtu":
+		n.MTU = 0
+		if text != "" {
+			return parseScalar(reflect.ValueOf(&n.MTU).Elem(), text)
+		}
 	case "lease_time":
 		n.LeaseTime = text
 	case "permanent_lease_time":

@@ -140,7 +140,8 @@ func TestSetAndReset(t *testing.T) {
 func TestABadValueNamesItsFieldAndChangesNothing(t *testing.T) {
 	r := newRig(t)
 	for _, bad := range []string{"range=10.1.0.5-10.1.0.9", "range=10.77.0.9-10.77.0.5", "router=10.1.0.1", "dns=::1", "ntp=pool.example",
-		"domain=a b", "lease_time=3h", "permanent_lease_time=1h", "only_listed=maybe", "relays=10.77.0.3", "mode=proxy", "mtu=",
+		"domain=a b", "lease_time=3h", "permanent_lease_time=1h", "only_listed=maybe", "relays=10.77.0.3", "mode=proxy", "next_server=",
+		"mtu=90", "mtu=big", "search=a_b!", "routes=10.5.0.0/16", "routes=10.5.0.0/16 via 10.1.0.1",
 		"dns=" + strings.Repeat("10.1.1.1,", 200)} {
 		key, value, _ := strings.Cut(bad, "=")
 		set := values{"domain": "good.example"}
@@ -158,6 +159,17 @@ func TestABadValueNamesItsFieldAndChangesNothing(t *testing.T) {
 	if got := r.show(lan); got.Revision != 0 {
 		t.Errorf("got %+v, want no stored settings", got)
 	}
+}
+
+func TestNewSettingsWaitUntilEveryNodeKnowsThem(t *testing.T) {
+	t.Parallel()
+	r := rig{T: t, node: apitest.NewNodeAt(fleet.LevelHistory - 1)}
+	r = r.connect(netreporttest.With(r.node.Config()), apitest.Anna)
+	_, err := r.ChangeSubnet(t.Context(), lan, types.SubnetChange{Set: values{"mtu": "9000"}}, false)
+	if err == nil || r.show(lan).Revision != 0 {
+		t.Errorf("the MTU was stored: %v", err)
+	}
+	r.set(lan, values{"dns": "10.77.0.53"}, false)
 }
 
 func TestChangesNeedAnAdmin(t *testing.T) {

@@ -76,7 +76,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 		"--second-approver":    oneOf("cap", "always", "never"),
 		"lease --format":       oneOf(slices.Collect(maps.Keys(clustercmd.LeaseFormats))...),
 		"firmware-ca --format": oneOf(slices.Collect(maps.Keys(clustercmd.FirmwareFormats))...),
-		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ansible-yaml", "ansible", "hardware"),
+		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ptr", "ansible-yaml", "ansible", "hardware"),
 		"task --status": oneOf("pending", "ready", "booting", "pending_approval", "needs_review", "approved", "installing",
 			"completed", "failed", "rejected", "cancelled", "interrupted"),
 	}

@@ -59,6 +59,16 @@ type ackRecorder struct {
 	options string
 }
 
+// SendDHCP removes the request list, so that the node sends all its options.
+func (r *ackRecorder) SendDHCP(ctx context.Context, packet []byte, to netip.AddrPort) error {
+	request, err := dhcpv4.FromBytes(packet)
+	if err != nil {
+		return err
+	}
+	request.DeleteOption(dhcpv4.OptionParameterRequestList)
+	return r.Network.SendDHCP(ctx, request.ToBytes(), to)
+}
+
 func (r *ackRecorder) ReceiveDHCP(ctx context.Context) ([]byte, error) {
 	packet, err := r.Network.ReceiveDHCP(ctx)
 	if err != nil {
@@ -67,6 +77,9 @@ func (r *ackRecorder) ReceiveDHCP(ctx context.Context) ([]byte, error) {
 	reply, err := dhcpv4.FromBytes(packet)
 	if err == nil && reply.MessageType() == dhcpv4.MessageTypeAck && bytes.Equal(reply.ClientHWAddr, r.mac) {
 		r.options = fmt.Sprintf("dns=%s router=%s", joinIPs(reply.DNS()), joinIPs(reply.Router()))
+		if mtu, err := dhcpv4.GetUint16(dhcpv4.OptionInterfaceMTU, reply.Options); err == nil {
+			r.options += fmt.Sprintf(" mtu=%d search=%s routes=%s", mtu, reply.DomainSearch(), reply.ClasslessStaticRoute())
+		}
 	}
 	return packet, nil
 }

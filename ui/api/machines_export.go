@@ -15,11 +15,11 @@ import (
 )
 
 type exportHostsIn struct {
-	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml,hardware" default:"csv" doc:"Export format. ansible is dynamic inventory JSON; ansible-yaml is an inventory file; hardware is a CSV file of hardware and state, which cannot be imported"`
+	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ptr,ansible,ansible-yaml,hardware" default:"csv" doc:"Export format. ptr has the records for reverse DNS zones; ansible is dynamic inventory JSON; ansible-yaml is an inventory file; hardware is a CSV file of hardware and state, which cannot be imported"`
 	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
 
 	Machines []string `query:"machines" maxItems:"1000" doc:"IDs or names of the machines to export, instead of a filter"`
-	Domain   string   `query:"domain" maxLength:"253" doc:"DNS domain for the hosts and zone formats"`
+	Domain   string   `query:"domain" maxLength:"253" doc:"DNS domain for the hosts, zone and ptr formats"`
 }
 
 type exportHostsOut struct {
@@ -62,6 +62,9 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 			}
 		}
 		hosts[i].BondMACs = fleet.JoinBonds(m.Bonds())
+		if in.Format == "zone" || in.Format == "ptr" {
+			hosts[i].IPv6 = present.IPv6Address(m, t)
+		}
 		if in.Format == "ansible" || in.Format == "ansible-yaml" {
 			hosts[i].Ansible = s.ansibleFacts(m, users)
 			hosts[i].Ansible.Booted = view.Booted(m, t, phase)

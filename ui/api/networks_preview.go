@@ -159,7 +159,7 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 		return types.LeaseMoves, "loses its IP address, which will be used by a DNS server or relay"
 	}
 
-	keys := []string{"router", "dns", "ntp", "domain"}
+	keys := []string{"router", "dns", "ntp", "domain", "search", "routes", "mtu"}
 	if !isStatic && (isDynamic || after["permanent_lease_time"] == "") {
 		keys = append(keys, "lease_time")
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,6 +37,7 @@ var exports = map[string]struct {
 	"kea":     {"kea-hosts.json", "application/json", (*writer).kea},
 	"hosts":   {"hosts", plainText, (*writer).hostsFile},
 	"zone":    {"machines.zone", plainText, (*writer).zone},
+	"ptr":     {"machines.ptr", plainText, (*writer).reverseZone},
 	"ansible": {"inventory.json", "application/json", (*writer).ansible},
 
 	"ansible-yaml": {"inventory.yaml", "application/yaml", (*writer).ansibleYAML},
@@ -47,7 +49,7 @@ type writer struct {
 	domain string
 }
 
-// Write exports hosts, whose names have to be valid host names. The domain is for hosts and zone.
+// Write exports hosts, whose names have to be valid host names. The domain is for hosts, zone and ptr.
 func Write(format string, hosts []Host, domain string) (File, error) {
 	e, ok := exports[format]
 	if !ok {
@@ -56,6 +58,10 @@ func Write(format string, hosts []Host, domain string) (File, error) {
 	w := &writer{hosts: hosts, domain: strings.ToLower(strings.Trim(domain, "."))}
 	if domain != "" && !plain.ValidFQDN(w.domain) {
 		return File{}, fmt.Errorf("invalid domain %.80q; use a name such as lab.example.com", domain)
+	}
+	isShort := func(h Host) bool { return !strings.Contains(h.Name, ".") }
+	if format == "ptr" && domain == "" && slices.ContainsFunc(hosts, isShort) {
+		return File{}, errors.New("PTR records need full names; specify the machines' domain, such as lab.example.com")
 	}
 	e.write(w)
 	return File{e.name, e.contentType, w.Bytes()}, nil

@@ -56,6 +56,7 @@ type Host struct {
 
 	// These are only written, and only to the formats that cannot be read.
 	ID, State, Reachable string       `json:"-"`
+	IPv6                 string       `json:"-"` // the static address that its OS has beside Reachable
 	Ansible              AnsibleFacts `json:"-"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +20,6 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 		{"dnsmasq", "", "", "dnsmasq --test -C list", "syntax check OK"},
 		{"isc", "", "", "dhcpd -t -cf list", ""},
 		{"kea", "", "", "kea-dhcp4 -t list", ""},
-		{"zone", "$TTL 60\n@ SOA web-1 root 1 1h 1h 1w 60\n@ NS web-1\n", "", "named-checkzone -i local -D lab.test list", "10.0.0.6"},
 		// The debug module runs on this host and connects to nothing.
 		{"ansible", "#!/bin/sh\ncat <<'END'\n", "END\n", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
 		{"ansible-yaml", "", "", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
@@ -37,6 +37,48 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "KEA_LOCKFILE_DIR="+dir, "LC_ALL=C.UTF-8")
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), c.want) || strings.Contains(string(out), "[WARNING]") {
 			t.Errorf("%s: %v\n%s", c.command, err, out)
+		}
+	}
+}
+
+func TestBINDLoadsTheDNSExports(t *testing.T) {
+	t.Parallel()
+	testkit.Need(t, "named-checkzone")
+	hosts := []Host{
+		{Name: "both", Reachable: "10.0.0.5", IPv6: "2001:db8::5"},
+		{Name: "six.lab.test", Reachable: "2001:db8::6", IPv6: "2001:db8::6"},
+		{Name: "far", Reachable: "10.9.0.7"},
+		{Name: "new"},
+	}
+	reverse6 := strings.Repeat(".0", 23) + ".8.b.d.0.1.0.0.2.ip6.arpa."
+	for _, c := range []struct {
+		format, zone string
+		want         []string
+	}{
+		{"zone", "lab.test", []string{
+			"both.lab.test. A 10.0.0.5", "both.lab.test. AAAA 2001:db8::5", "far.lab.test. A 10.9.0.7", "six.lab.test. AAAA 2001:db8::6",
+		}},
+		{"ptr", "0.0.10.in-addr.arpa", []string{"5.0.0.10.in-addr.arpa. PTR both.lab.test."}},
+		{"ptr", "8.b.d.0.1.0.0.2.ip6.arpa", []string{"5" + reverse6 + " PTR both.lab.test.", "6" + reverse6 + " PTR six.lab.test."}},
+	} {
+		dir := t.TempDir()
+		zone := "$TTL 60\n@ SOA ns.example. root.example. 1 1h 1h 1w 60\n@ NS ns.example.\n$INCLUDE machines\n"
+		for name, data := range map[string][]byte{"zone": []byte(zone), "machines": export(t, c.format, hosts...)} {
+			if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cmd := exec.CommandContext(t.Context(), "named-checkzone", "-i", "local", "-D", c.zone, "zone")
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		var got []string
+		for line := range strings.Lines(string(out)) {
+			if f := strings.Fields(line); len(f) == 5 && f[2] == "IN" && f[3] != "NS" {
+				got = append(got, f[0]+" "+f[3]+" "+f[4])
+			}
+		}
+		if err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v\n%s", c.zone, err, out)
 		}
 	}
 }

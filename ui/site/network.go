@@ -15,6 +15,9 @@ type Network struct {
 	DNS                *Addresses `json:"dns,omitempty" doc:"DNS servers"`
 	NTP                *Addresses `json:"ntp,omitempty" doc:"NTP servers"`
 	Domain             *string    `json:"domain,omitempty"`
+	Search             *Addresses `json:"search,omitempty" doc:"DNS search domains"`
+	Routes             *Addresses `json:"routes,omitempty" doc:"Static routes, such as 10.8.0.0/16 via 10.9.0.254"`
+	MTU                *int       `json:"mtu,omitempty" doc:"MTU in bytes, or 0 for none"`
 	LeaseTime          *string    `json:"lease_time,omitempty" doc:"DHCP lease time, from 1m to 90m"`
 	PermanentLeaseTime *string    `json:"permanent_lease_time,omitempty" doc:"DHCP lease time for known machines, from 2h to 30d"`
 	OnlyListed         *bool      `json:"only_listed,omitempty" doc:"Offer network boot only to machines that are in the inventory or have a task"`
@@ -39,7 +42,9 @@ func (n *Network) textFields() map[string]**string {
 }
 
 func (n *Network) listFields() map[string]**Addresses {
-	return map[string]**Addresses{"router": &n.Router, "dns": &n.DNS, "ntp": &n.NTP, "relays": &n.Relays}
+	return map[string]**Addresses{
+		"router": &n.Router, "dns": &n.DNS, "ntp": &n.NTP, "search": &n.Search, "routes": &n.Routes, "relays": &n.Relays,
+	}
 }
 
 // NewNetwork converts settings from the form in which the cluster stores them.
@@ -54,6 +59,9 @@ func NewNetwork(subnet string, via []string, values map[string]string) *Network 
 			*lists[key] = new(splitAddresses(value))
 		case key == "only_listed":
 			n.OnlyListed = new(value == "true")
+		case key == "mtu":
+			mtu, _ := strconv.Atoi(value) // 0 for none
+			n.MTU = &mtu
 		}
 	}
 	return n
@@ -75,13 +83,19 @@ func (n *Network) Values() map[string]string {
 	if n.OnlyListed != nil {
 		values["only_listed"] = strconv.FormatBool(*n.OnlyListed)
 	}
+	if n.MTU != nil {
+		values["mtu"] = ""
+		if *n.MTU != 0 {
+			values["mtu"] = strconv.Itoa(*n.MTU)
+		}
+	}
 	return values
 }
 
 // Safeguards expects that both networks have the effective value of each setting that changes, from any source.
 func (Network) Safeguards() safeguards[Network] {
 	redirects := func(_, _ *Network) string {
-		return "machines get a different gateway or DNS servers, which can control what they boot"
+		return "machines get a different gateway, routes or DNS servers, which can control what they boot"
 	}
 	return safeguards[Network]{
 		"only_listed": func(was, _ *Network) string {
@@ -97,7 +111,7 @@ func (Network) Safeguards() safeguards[Network] {
 		"permanent_lease_time": func(_, is *Network) string {
 			return when(*is.PermanentLeaseTime == "", "known machines get short leases and lose their IP addresses during a long outage")
 		},
-		"router": redirects, "dns": redirects,
-		"network": nil, "via": nil, "ntp": nil, "domain": nil, "lease_time": nil,
+		"router": redirects, "dns": redirects, "routes": redirects,
+		"network": nil, "via": nil, "ntp": nil, "domain": nil, "search": nil, "mtu": nil, "lease_time": nil,
 	}
 }

@@ -172,8 +172,8 @@ func machineExport(node *cli.Node) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(list)
 			return err
 		})}
-	cmd.Flags().StringVar(&o.Format, "format", "csv", "output format: csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ansible-yaml or hardware")
-	cmd.Flags().StringVar(&o.Domain, "domain", "", "DNS domain for the hosts and zone formats")
+	cmd.Flags().StringVar(&o.Format, "format", "csv", "output format: csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ptr, ansible-yaml or hardware")
+	cmd.Flags().StringVar(&o.Domain, "domain", "", "DNS domain for the hosts, zone and ptr formats")
 	confirm.SelectFlag(cmd, &o.Select)
 	return cmd
 }

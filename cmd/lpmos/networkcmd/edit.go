@@ -72,12 +72,12 @@ func resetCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *all {
-			keys = Keys
-		}
 		n, err := findNetwork(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
+		}
+		if *all {
+			keys = storedKeys(n)
 		}
 		return review.run(func(dryRun bool, revision *uint64) (types.SubnetResult, error) {
 			return c.ChangeSubnet(cmd.Context(), n.Network, types.SubnetChange{Reset: keys, IfRevision: revision}, dryRun)

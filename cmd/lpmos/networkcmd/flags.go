@@ -15,10 +15,13 @@ import (
 )
 
 // Keys are the settings that the cluster can store. Each has a flag.
-var Keys = []string{"range", "router", "dns", "ntp", "domain", "lease_time", "permanent_lease_time", "only_listed", "relays"}
+var Keys = []string{
+	"range", "router", "dns", "ntp", "domain", "search", "routes", "mtu",
+	"lease_time", "permanent_lease_time", "only_listed", "relays",
+}
 
 func flagName(key string) string {
-	return strings.NewReplacer("_", "-", "router", "gateway").Replace(key)
+	return strings.NewReplacer("_", "-", "router", "gateway", "routes", "route").Replace(key)
 }
 
 func addSettingFlags(cmd *cobra.Command) {
@@ -29,6 +32,9 @@ func addSettingFlags(cmd *cobra.Command) {
 	f.StringArray("dns", nil, "`addresses` of the DNS servers, separated by commas, or none")
 	f.StringArray("ntp", nil, "`addresses` of the NTP servers, separated by commas, or none")
 	f.String("domain", "", "the machines' domain `name`, or none")
+	f.StringArray("search", nil, "DNS search `domains`, separated by commas, or none")
+	f.StringArray("route", nil, "static `route`, such as '10.8.0.0/16 via 10.0.0.254', or none; repeat it to give all routes")
+	f.String("mtu", "", "MTU in `bytes`, or none")
 	f.String("lease-time", "", "`duration` of a dynamic lease, 1m to 90m")
 	f.String("permanent-lease-time", "", "`duration` of a known machine's lease, 2h to 30d, or none")
 	f.Bool("only-listed", false, "PXE boot only machines that have a record or a task; use --only-listed=false to boot all machines")
@@ -65,11 +71,12 @@ func givenSettings(cmd *cobra.Command) (map[string]string, error) {
 func parseKeys(words []string) (keys []string, err error) {
 	for _, word := range words {
 		for name := range strings.SplitSeq(word, ",") {
-			key := strings.NewReplacer("-", "_", "gateway", "router").Replace(strings.ToLower(name))
-			if !slices.Contains(Keys, key) {
+			spelled := strings.ReplaceAll(strings.ToLower(name), "-", "_")
+			i := slices.IndexFunc(Keys, func(key string) bool { return spelled == key || spelled == flagName(key) })
+			if i < 0 {
 				return nil, &cli.UsageError{Err: fmt.Errorf("unknown setting %.40q; use %s", name, cli.Alternatives(Keys))}
 			}
-			keys = append(keys, key)
+			keys = append(keys, Keys[i])
 		}
 	}
 	return keys, nil

@@ -54,6 +54,27 @@ func AddressingIn(config string) (a Addressing) {
 	return a
 }
 
+// IPv6Beside returns the static IPv6 address that a plan gives to the device with another address, or "". An address
+// that is not in the plan comes from DHCP. Other devices may be on networks that the machine's name is not for.
+func IPv6Beside(p *wire.Plan, address string) string {
+	devices := readDevices(p.FirstBoot.NetworkConfig)
+	i := slices.IndexFunc(devices, func(d networkDevice) bool {
+		return slices.ContainsFunc(d.Addresses, func(a string) bool { return addrOf(a) == addrOf(address) })
+	})
+	if i < 0 {
+		i = slices.IndexFunc(devices, func(d networkDevice) bool { return d.DHCP })
+	}
+	if i < 0 {
+		return ""
+	}
+	for _, a := range devices[i].Addresses {
+		if addr := addrOf(a); addr.Is6() && addr.IsGlobalUnicast() {
+			return addr.String()
+		}
+	}
+	return ""
+}
+
 // ExpectedAddressing is the Addressing of a machine without a plan, which need not have reported.
 func ExpectedAddressing(set settings.Settings, m *planning.Machine, hostname string) (a Addressing) {
 	if set.Network == nil {

@@ -44,7 +44,7 @@ type SubnetNode struct {
 
 // SubnetSetting is one setting of a network.
 type SubnetSetting struct {
-	Key       string `json:"key" doc:"Configuration key: range, router, dns, ntp, domain, lease_time, permanent_lease_time, only_listed or relays"`
+	Key       string `json:"key" doc:"Configuration key: range, router, dns, ntp, domain, search, routes, mtu, lease_time, permanent_lease_time, only_listed or relays"`
 	Value     string `json:"value" doc:"Current value, or empty if none. Lists are comma-separated"`
 	Source    string `json:"source" enum:"default,file,cluster"`
 	FileValue string `json:"file_value" doc:"Value that the setting would have if you reset it: the value in the node's configuration file, or else the default"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -114,6 +115,26 @@ func addressInConfig(m *fleet.Machine, plan *wire.Plan, reported string) string 
 func (l Presenter) Address(m *fleet.Machine, t *fleet.Task) string {
 	stopped := m.Address != "" && l.DHCPStopped != nil && l.DHCPStopped(m.IP())
 	return CurrentAddress(m, l.installOf(m, t), stopped)
+}
+
+// IPv6Address is the static IPv6 address of the NIC that has the machine's Address, or "". An address that is only in
+// the record is not in use, unless the record is all that is known of the OS.
+func (l Presenter) IPv6Address(m *fleet.Machine, t *fleet.Task) string {
+	recorded, _, _ := strings.Cut(m.Address6, "/")
+	install := l.installOf(m, t)
+	switch {
+	case !HasInstalledOS(m):
+		if m.BootsBy == "disk" && !m.RunsAgent() {
+			return recorded
+		}
+	case install != nil && install.Plan != nil:
+		return planner.IPv6Beside(install.Plan, l.Address(m, t))
+	case m.KeptSpec != nil && m.KeptSpec.Network != nil: // its task was deleted
+		if slices.Contains(planner.StaticAddresses(m.KeptSpec.Network, m.ForPlanner()), recorded) {
+			return recorded
+		}
+	}
+	return ""
 }
 
 // installOf returns the task that has installed the machine's OS, or nil. t is its open or last task, or nil.

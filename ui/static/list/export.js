@@ -8,7 +8,7 @@ import { plural } from '../lib/text.js';
 const formats = {
   csv: 'CSV (importable records)', hardware: 'CSV (hardware and state)', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
   ansible: 'Ansible dynamic inventory (JSON)',
-  hosts: 'Hosts file', zone: 'DNS zone', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
+  hosts: 'Hosts file', zone: 'DNS zone', ptr: 'Reverse DNS zone (PTR)', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
 };
 
 /** @param {import('../main.js').App} app */
@@ -23,7 +23,7 @@ export function open({ list }) {
   const domain = h('input', { id: 'export-domain', placeholder: 'example.com' });
   const domainField = h('div.field', { hidden: true }, h('label', { htmlFor: domain.id }, 'Domain'), domain);
   const format = h('select', { id: 'export-format' }, Object.entries(formats).map(([value, name]) => h('option', { value }, name)));
-  format.onchange = () => { domainField.hidden = !['hosts', 'zone'].includes(format.value); };
+  format.onchange = () => { domainField.hidden = !['hosts', 'zone', 'ptr'].includes(format.value); };
   ask('export', {
     title: `Export ${plural(count, 'machine', 'machines')}`, button: 'Download',
     says: ticked.length ? 'The selected machines.' : unticked,
