@@ -31,11 +31,9 @@ test('the bulk edit assigns addresses from a pattern', async (t) => {
   await actOnSelection(page, 'label');
   await save('', '10.0.7.{11..12}/24');
   await sees('too few free addresses');
-  await page.screenshot({path:'/tmp/lp-pattern-1.png'});
   await save('san=10.0.30.{11..50}', '10.0.7.{11..50}/24');
   await sees('Replaces 10.0.9.9');
   await sees('Left out: the machine is protected');
-  await page.screenshot({path:'/tmp/lp-pattern-2.png'});
   await node.api('machines/m-3', { labels: { vip: '10.0.7.11' } }, 'PUT');
   await page.click('[data-confirm=assign]');
   await sees('no longer the one that was shown');
