@@ -49,6 +49,7 @@ import (
 //	publisher …          the publishers of the catalogue (script_catalog_test.go)
 //	ready-image FILE     make a disk image that is ready for a mirror (script_storage_test.go)
 //	encrypting-image FILE the same, but it asks for encryption (script_encryption_test.go)
+//	netbox CA-FILE       serve a NetBox mock (script_netbox_test.go)
 //	receiver FILE        take webhooks (script_storage_test.go)
 //	simulate [DISKS [PLANT]] a simulated machine behind the interface rack0 (script_catalog_test.go)
 //	agent ssh …          be ssh and the Linux behind it (script_ssh_test.go)
@@ -81,6 +82,7 @@ func runScripts(t *testing.T, dir string) {
 			"terminal":    terminalCommand,
 			"publisher":   publisherCommand,
 			"simulate":    simulateCommand,
+			"netbox":      serveNetBox,
 			"receiver":    receiver,
 			"ready-image": readyImage,
 			"bare-image":  bareImage,

@@ -275,12 +275,18 @@ func (s *State) editTarget(e MachineEdit) (*Machine, *Error) {
 	return nil, s.checkNewMachine(e.NewID)
 }
 
+// TargetOf returns the existing machine that an edit is about, or nil.
+func (s *State) TargetOf(e MachineEdit) *Machine {
+	m, _ := s.editTarget(e) // planEdit reports its refusals
+	return m
+}
+
 // CheckNew refuses an edit with OnlyNew that would change an existing machine.
 func (s *State) CheckNew(e MachineEdit) *Error {
 	if !e.OnlyNew {
 		return nil
 	}
-	m, _ := s.editTarget(e) // planEdit reports its refusals
+	m := s.TargetOf(e)
 	if m == nil {
 		return nil
 	}

@@ -81,6 +81,7 @@ type Row struct {
 	Reservations []Reservation
 
 	nic         rowNIC
+	netBox      netBoxKind
 	isBlockName bool // Name only labels a block of dhcpd.conf, and the host's other blocks have other labels
 	columns     map[string]string
 	unquoted    string   // Problem without the cell's value, if it has that
@@ -115,6 +116,8 @@ type reader struct {
 	expanded        int
 	steps           int
 	nicColumns      nicColumns
+	netBox          netBoxColumns
+	hostNamed       func(name string) Host
 	skipped         []string // the sections that are not read
 	leftOut         []string // the nested keys that are not read
 	isLeftOut       map[string]bool
@@ -141,16 +144,23 @@ type Options struct {
 	Columns []string
 	// MachineOf returns the ID of the known machine with a MAC, or "". Rows of two machines are never joined.
 	MachineOf func(mac string) string
+	// HostNamed returns the Address with its MAC, the Address6 and the BMC host of the known machine with a name.
+	// NetBox's lists of interfaces do not say which of a device's addresses these are.
+	HostNamed func(name string) Host
 
 	isDelivery bool // see ReadDelivery
+}
+
+func newReader(o Options) *reader {
+	return &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords, isDelivery: o.isDelivery, hostNamed: o.HostNamed,
+		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
+		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
 }
 
 // ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
 // that nothing can be used. It is a *ColumnsError if the list has columns that could be mapped.
 func ReadWith(data []byte, o Options) (*List, error) {
-	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords, isDelivery: o.isDelivery,
-		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
-		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
+	r := newReader(o)
 	if err := r.parseMapping(o.Columns); err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (r *reader) joinRows(machineOf func(mac string) string) {
 		if machineOf != nil && len(row.MACs) > 0 {
 			machine = machineOf(row.MACs[0])
 		}
-		name := strings.ToLower(row.Name)
+		name := strings.ToLower(cmp.Or(row.nic.device, row.Name))
 		host := byName[name]
 		if host == nil && row.Reservations != nil {
 			host = byIP[row.IP()]
@@ -63,6 +63,10 @@ func (h *hostRows) accepts(row Row, isNextRow bool) bool {
 	if row.Problem != "" || len(h.rows) == maxParts {
 		return false
 	}
+	if row.IsFromNetBox() { // where a device's interfaces have unique names
+		hasSameName := func(other Row) bool { return other.nic.name == row.nic.name }
+		return row.netBox != netBoxDevice && !slices.ContainsFunc(h.rows, hasSameName)
+	}
 	isNIC := row.nic.name != ""
 	isRelated := isNIC || isNextRow || row.Reservations != nil
 	for _, other := range h.rows {
@@ -90,13 +94,17 @@ func joined(rows []Row) Row {
 			rows[i].readAsBMC()
 		}
 	}
+	dropVirtualMACs(rows)
 	host := rows[0]
 	lines := []int{host.Line}
 	for _, row := range rows[1:] {
 		lines = append(lines, row.Line)
 		host.fillFrom(row)
 	}
-	var all links
+	primary := primaryAddresses(rows)
+	host.Address6 = cmp.Or(primary.Address6, host.Address6)
+	host.BMC = cmp.Or(primary.BMC, host.BMC)
+	all := links{primaryIP: Host{Address: primary.Address}.IP(), primaryMAC: primary.MAC}
 	// A NIC has one address here, which should not be that of a VLAN such as eth0.7.
 	slices.SortStableFunc(rows, func(a, b Row) int { return strings.Count(a.nic.name, ".") - strings.Count(b.nic.name, ".") })
 	for _, row := range rows {
@@ -106,7 +114,9 @@ func joined(rows []Row) Row {
 		}
 		all.add(l)
 	}
-	host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were merged as NICs of the same machine", lineList(lines)))
+	if !host.IsFromNetBox() {
+		host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were merged as NICs of the same machine", lineList(lines)))
+	}
 	if unused := all.applyTo(&host.Host); len(unused) > 0 {
 		host.Warnings = append(host.Warnings, "skipped extra IP addresses because each NIC can have only one: "+quoteAll(unused))
 	}
@@ -157,6 +167,9 @@ func (l link) ip() string { return Host{Address: l.address}.IP() }
 type links struct {
 	all    []link
 	unused []string // further addresses of a link, such as those of VLANs
+
+	primaryIP  string // if set, it is the host's address wherever it is
+	primaryMAC string // gets primaryIP if its link has no NIC
 }
 
 // add merges a link with all that share a name, a MAC or the address, which makes them a bond.
@@ -169,12 +182,14 @@ func (ls *links) add(l link) {
 		}
 		l.names = unique(earlier.names, l.names)
 		l.macs = unique(earlier.macs, l.macs)
-		if differ(earlier.ip(), l.ip()) {
-			ls.unused = append(ls.unused, l.address)
+		kept, other := earlier, l
+		if earlier.address == "" || same(l.ip(), ls.primaryIP) {
+			kept, other = l, earlier
 		}
-		if earlier.address != "" {
-			l.address, l.gateway = earlier.address, earlier.gateway
+		if differ(kept.ip(), other.ip()) {
+			ls.unused = append(ls.unused, other.address)
 		}
+		l.address, l.gateway = kept.address, kept.gateway
 		ls.all = slices.Delete(ls.all, i, i+1)
 		at = i
 	}
@@ -188,7 +203,10 @@ func overlap(a, b []string) bool {
 
 // applyTo gives a host the address of the first link that has one, and returns the addresses that it cannot hold.
 func (ls *links) applyTo(h *Host) (unused []string) {
-	main := slices.IndexFunc(ls.all, func(l link) bool { return l.address != "" && len(l.macs) > 0 })
+	main := slices.IndexFunc(ls.all, func(l link) bool { return same(l.ip(), ls.primaryIP) })
+	if main < 0 {
+		main = slices.IndexFunc(ls.all, func(l link) bool { return l.address != "" && len(l.macs) > 0 })
+	}
 	if main < 0 {
 		main = slices.IndexFunc(ls.all, func(l link) bool { return l.address != "" })
 	}
@@ -209,6 +227,17 @@ func (ls *links) applyTo(h *Host) (unused []string) {
 		default:
 			h.OtherAddresses = withEntry(h.OtherAddresses, l.macs[0], l.ip())
 		}
+	}
+	if ls.primaryIP != "" && len(first) == 0 && len(others) > 0 {
+		// The list does not say which NIC has the primary address. It stays where it is, or goes to a NIC without one.
+		at := slices.Index(others, ls.primaryMAC)
+		if at < 0 {
+			at = slices.IndexFunc(others, func(mac string) bool { return h.OtherAddresses[mac] == "" })
+		}
+		mac := others[max(at, 0)]
+		first = []string{mac}
+		unused = append(unused, h.OtherAddresses[mac])
+		delete(h.OtherAddresses, mac)
 	}
 	h.MACs = unique(first, h.MACs, others)
 	h.BondMACs = cmp.Or(fleet.JoinBonds(bonds), h.BondMACs)

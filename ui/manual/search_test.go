@@ -38,7 +38,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		{"inventory#adopt-running-servers", "--adopt", []string{"How do I move over from one, or adopt running servers?"}},
 		{deploy + "node-hardware-requirements", "cores", []string{"How large must a node be?", "hardware requirements", "how much RAM and CPU"}},
 		{deploy + "run-without-internet", "image import", []string{"How do I run without internet?", "air gap", "offline"}},
-		{deploy + "supported-and-missing-features", "NetBox", []string{"What is not there?", "does it have DNS, tenants or BIOS settings", "netbox", "does it do BIOS updates"}},
+		{deploy + "supported-and-missing-features", "NetBox", []string{"What is not there?", "does it have DNS, tenants or BIOS settings", "does it do BIOS updates"}},
 		{"safeguards#approval-by-a-second-person", "--over-cap", []string{"second person", "--over-cap"}},
 		{deploy + "who-supports-it", "commercial support", []string{"Who supports it?", "commercial support"}},
 	} {

@@ -19,12 +19,15 @@ import (
 
 func machineImport(node *cli.Node) *cobra.Command {
 	var o client.ImportOptions
-	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: cli.Exactly(1, "a host list, or - for standard input"),
+	var netBox netBoxFlags
+	cmd := &cobra.Command{Use: "import [FILE]", Short: "Declare or update machines from a host list or NetBox", Args: netBox.checkArgs,
 		Long: "Imports a spreadsheet (.xlsx), CSV, YAML or JSON file, or the hosts in a dnsmasq, ISC dhcpd or Kea configuration. Use " +
 			"- to read standard input. Importing the same list again has no effect.\n\n" +
 			"Invalid rows are reported by line number, and the remaining rows are imported. The exit code is then 1.\n\n" +
 			"Conflicts are checked against the final result, so one import can swap IP addresses or names. A row with an existing machine's MAC address " +
-			"and a different name renames that machine. Confirm that at the prompt, or with --yes.\n\n" +
+			"and a different name renames that machine. Confirm renames and replaced IP addresses at the prompt, or with --yes.\n\n" +
+			"With --netbox, the devices that match --filter are read from NetBox's API instead of a file. New machines from NetBox boot from " +
+			"their local disk unless their status is planned, staged or inventory.\n\n" +
 			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
 			"Existing machines get these options only with --adopt. All DHCP options that will change are listed. " +
 			"New machines from a DHCP server's file boot from their local disk.\n\n" +
@@ -38,42 +41,43 @@ func machineImport(node *cli.Node) *cobra.Command {
   # Import unknown columns as labels
   lpmos machine import hosts.csv --unknown-as-labels
   # Map the columns of another tool's export
-  lpmos machine import nodes.csv --column ADMIN_MAC=mac --column 'Asset no=label:asset'`,
+  lpmos machine import nodes.csv --column ADMIN_MAC=mac --column 'Asset no=label:asset'
+  # Import servers from NetBox
+  lpmos machine import --netbox https://netbox.example --token-file netbox.token --filter role=server`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
-			var list io.Reader = io.NopCloser(cmd.InOrStdin())
-			if args[0] != "-" {
-				f, err := os.Open(args[0])
-				if err != nil {
-					return fmt.Errorf("cannot read the host list: %w", err)
-				}
-				defer func() { _ = f.Close() }()
-				if info, err := f.Stat(); err == nil && info.IsDir() {
-					return &cli.UsageError{Err: fmt.Errorf("%s is a directory; specify a file", args[0])}
-				}
-				list = f
+			var source hostSource
+			var err error
+			if netBox.url != "" {
+				source, err = netBox.fetch(cmd)
+			} else {
+				source, err = openHostList(cmd, args[0])
 			}
+			if err != nil {
+				return err
+			}
+			defer func() { _ = source.list.Close() }()
+			var list io.Reader = source.list
 			if !o.Rename && !o.DryRun && !node.JSON && cli.IsTerminal(cmd.InOrStdin()) && cli.IsTerminal(cmd.OutOrStdout()) {
-				var err error
-				list, err = confirmRenames(cmd, c, list, &o)
+				list, err = confirmChanges(cmd, c, source, &o)
 				if err != nil {
-					return importError(args[0], err)
+					return importError(source.name, err)
 				}
 			}
 			result, err := c.ImportMachines(cmd.Context(), list, o)
 			if err != nil {
-				return importError(args[0], err)
+				return importError(source.name, err)
 			}
+			source.annotate(&result)
 			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
 				cli.Row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+
 					"; use --unknown-as-labels to import them as labels, or --column COLUMN=FIELD to map them to fields")
 			}
-			err = node.Print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
+			err = node.Print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result, source.rowName()) })
 			if o.DryRun && result.Added+result.Changed > 0 {
-				node.OfferCommand(cmd, renameConfirmation(result)...)
+				node.OfferCommand(cmd, changeConfirmation(result)...)
 			}
 			if err == nil && result.Refused > 0 {
-				err = &cli.Hinted{Err: fmt.Errorf("%s: %s rejected", args[0], plain.Count(result.Refused, "row")), Hint: "fix the rejected rows and import the whole list again"}
+				err = &cli.Hinted{Err: fmt.Errorf("%s: %s rejected", source.name, plain.Count(result.Refused, "row")), Hint: "fix the rejected rows and import the whole list again"}
 			}
 			return err
 		})}
@@ -81,8 +85,31 @@ func machineImport(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "import unknown columns as labels")
 	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "adopt machines that are already in use: protect them and boot them from local disk")
 	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "map a column to a field, as `COLUMN=FIELD`; may be repeated")
-	cmd.Flags().BoolVar(&o.Rename, "yes", false, "rename machines without asking")
+	cmd.Flags().BoolVar(&o.Rename, "yes", false, "rename machines and replace IP addresses without asking")
+	netBox.addTo(cmd)
 	return cmd
+}
+
+// hostSource is a host list and where it came from.
+type hostSource struct {
+	name   string
+	list   io.ReadCloser
+	netBox *hostlist.NetBoxList // nil for a file
+}
+
+func openHostList(cmd *cobra.Command, file string) (hostSource, error) {
+	if file == "-" {
+		// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
+		return hostSource{name: file, list: io.NopCloser(cmd.InOrStdin())}, nil
+	}
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		return hostSource{}, &cli.UsageError{Err: fmt.Errorf("%s is a directory; specify a file", file)}
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return hostSource{}, fmt.Errorf("cannot read the host list: %w", err)
+	}
+	return hostSource{name: file, list: f}, nil
 }
 
 // importError points to --column if the node found columns in a list that it refused, and has not done so itself.
@@ -96,7 +123,7 @@ func importError(file string, err error) error {
 }
 
 // showHostImport prints refused rows last, where a long list does not scroll them away.
-func showHostImport(w io.Writer, result types.HostImport) {
+func showHostImport(w io.Writer, result types.HostImport, rowName string) {
 	var taken, refused []types.HostRow
 	for _, r := range result.Rows {
 		if r.Result == "refused" {
@@ -110,7 +137,7 @@ func showHostImport(w io.Writer, result types.HostImport) {
 		if r.Column != "" {
 			detail = "column " + r.Column + ": " + detail
 		}
-		cli.Row(w, fmt.Sprintf("line %d", r.Line), r.Name, r.Result, detail)
+		cli.Row(w, fmt.Sprintf("%s %d", rowName, r.Line), r.Name, r.Result, detail)
 	}
 	showDHCPDifferences(w, result.DHCPDifferences)
 	for _, warning := range result.Warnings {

@@ -26,7 +26,7 @@ type ImportOptions struct {
 	DryRun, UnknownAsLabels, Adopt bool
 	Columns                        []string // each as THEIRS=ours
 
-	Rename bool // rows may rename machines that somebody has named
+	Rename bool // rows may rename machines that somebody has named, and replace IP addresses
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.

@@ -35,4 +35,6 @@ type HostRow struct {
 	Outcome
 	Renames string     `json:"renames,omitempty" doc:"Previous name, if the import renames a machine matched by MAC or serial"`
 	Cells   []HostCell `json:"cells,omitempty" doc:"Field values of the machine record. Only returned if the request set the cells parameter and the row was accepted"`
+
+	Replaces []string `json:"replaces,omitempty" doc:"IP addresses that the machine loses because the import replaces them"`
 }

@@ -84,7 +84,7 @@ class ImportDialog {
     this.showCommand(file);
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     if (this.adopt.checked) query.push(['adopt', true]);
-    if (!dryRun && this.preview?.rows.some((row) => row.renames)) query.push(['rename', true]); // as the button says
+    if (!dryRun && this.preview?.rows.some((row) => row.renames || row.replaces)) query.push(['rename', true]); // as the button says
     try {
       /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
@@ -137,9 +137,11 @@ class ImportDialog {
     const { added, changed, refused, unknown_columns: unknown } = answer;
     const ready = answer.dry_run ? added + changed : 0;
     const renames = answer.dry_run ? answer.rows.filter((row) => row.renames) : [];
+    const renumbered = answer.dry_run ? answer.rows.filter((row) => row.replaces) : [];
     this.summary.replaceChildren(
       h('p', null, h('b', null, outcome(answer)), refused > 0 && adviceOn(answer)),
       ...(renames.length ? [renameNote(renames)] : []),
+      ...(renumbered.length ? [renumberNote(renumbered)] : []),
       ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
     this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'none'}`;
     this.offer.hidden = !unknown?.length && !this.asLabels.checked;
@@ -148,12 +150,13 @@ class ImportDialog {
     if (answer.dhcp_differences?.length) this.rows.prepend(differenceTable(answer.dhcp_differences));
     this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
     if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
+    if (renumbered.length) this.go.append(`, renumbering ${renumbered.length.toLocaleString('en')}`);
     this.go.disabled = !ready;
     this.go.hidden = !answer.dry_run;
     if (!answer.dry_run && !this.adopt.checked) this.offerInstall(answer.rows);
-    // A list that renames is not imported by a stray Enter.
+    // A list that renames or renumbers is not imported by a stray Enter.
     const isChoosing = this.columns.element.contains(document.activeElement) || document.activeElement === this.adopt;
-    if (!isChoosing && !renames.length) this.go.focus();
+    if (!isChoosing && !renames.length && !renumbered.length) this.go.focus();
   }
 }
 
@@ -173,6 +176,12 @@ function adviceOn({ refused, rows, unknown_columns: unknown }) {
 function renameNote(rows) {
   return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'existing machine', 'existing machines')}. `),
     'Rows are matched to existing machines by MAC address or serial number, even if the name differs.');
+}
+
+/** @param {API.HostRow[]} rows */
+function renumberNote(rows) {
+  return h('p.note', null, h('b', null, `This list replaces IP addresses of ${plural(rows.length, 'existing machine', 'existing machines')}. `),
+    'A running server that uses DHCP changes its address when it renews its lease.');
 }
 
 /** @param {API.HostImport} answer */

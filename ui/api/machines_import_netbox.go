@@ -1,0 +1,103 @@
+package api
+
+import (
+	"maps"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/hostlist"
+)
+
+// NetBox exports a device's serial number and primary addresses in one list, and its MACs in another. These functions
+// give the same machine whichever list is imported first.
+
+// machineNamed returns the only machine with a name, or nil.
+func (s *Server) machineNamed(name string) (m *fleet.Machine) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if found := st.MachinesByName(name); len(found) == 1 {
+			m = found[0]
+		}
+	})
+	return m
+}
+
+func (s *Server) hostNamed(name string) hostlist.Host {
+	m := s.machineNamed(name)
+	if m == nil {
+		return hostlist.Host{}
+	}
+	return hostlist.Host{Address: m.Address, MACs: []string{m.AddressCard()}, Address6: m.Address6, BMC: s.bmcHostOf(m)}
+}
+
+func (s *Server) bmcHostOf(m *fleet.Machine) string {
+	if s.cfg.BMCs == nil || m.BMC == "" {
+		return m.BMC
+	}
+	return s.cfg.BMCs.HostOf(m.BMC)
+}
+
+// completeNetBoxRow adds to a row what its machine has from an earlier import.
+func (s *Server) completeNetBoxRow(row *hostlist.Row) {
+	m := s.targetOf(*row)
+	if m == nil {
+		m = s.machineNamed(row.Name)
+		if m == nil || !isOtherHalf(m, *row) {
+			return
+		}
+		if row.Serial == "" {
+			row.Serial = m.IDs.Serial
+		} else {
+			row.MACs = cardFirst(m.IDs.MACs, m.AddressCard())
+		}
+	}
+	if row.BMC != "" && row.BMC == s.bmcHostOf(m) {
+		row.BMC = m.BMC // NetBox does not know its protocol or port
+	}
+	if row.ColumnOf("macs") == "" {
+		moveToPrimaryNIC(row, m)
+	}
+}
+
+// isOtherHalf reports whether one of a machine and a row of the same name has only a serial, and the other only MACs.
+func isOtherHalf(m *fleet.Machine, row hostlist.Row) bool {
+	ours, theirs := m.Labels["asset-tag"], row.Labels["asset-tag"]
+	switch {
+	case !m.Expected():
+		return false
+	case ours != "" && theirs != "" && !strings.EqualFold(ours, theirs):
+		return false
+	case row.Serial == "":
+		return len(m.IDs.MACs) == 0
+	}
+	return m.IDs.Serial == "" && len(row.MACs) == 0
+}
+
+// moveToPrimaryNIC handles a device whose primary address an earlier list of interfaces gave to an additional NIC.
+func moveToPrimaryNIC(row *hostlist.Row, m *fleet.Machine) {
+	others := map[string]string{}
+	maps.Copy(others, m.WaitingAddresses)
+	maps.Copy(others, m.OtherAddresses)
+	for mac, ip := range others {
+		if ip == row.IP() && m.Address != "" {
+			row.MACs = cardFirst(m.IDs.MACs, mac)
+			row.OtherAddresses = map[string]string{mac: "", m.AddressCard(): m.IP()}
+		}
+	}
+}
+
+// adoptionAdvice points to --adopt if the import adds production servers without protecting them.
+func adoptionAdvice(rows []hostlist.Row, outcomes []types.HostRow) []string {
+	active := 0
+	for i, o := range outcomes {
+		if o.Result == "added" && rows[i].IsActiveInNetBox() && !o.Edit.After.Protected {
+			active++
+		}
+	}
+	if active == 0 {
+		return nil
+	}
+	return []string{"NetBox lists " + plain.Count(active, "new machine") + " as active; " +
+		"to protect running servers from installs, import the active devices with --adopt"}
+}

@@ -1,0 +1,296 @@
+package api_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit/netboxmock"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/hostlist/netbox"
+)
+
+func newEmptyServer(t testing.TB) (*apitest.Node, *api.Server) {
+	t.Helper()
+	node := apitest.NewNode()
+	s, err := api.New(node.Config())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return node, s
+}
+
+func fetchNetBox(t testing.TB, mock *netboxmock.Server, token string) (string, error) {
+	t.Helper()
+	server := httptest.NewServer(mock)
+	defer server.Close()
+	c, err := netbox.NewClient(server.URL, token, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	list, err := c.Fetch(t.Context(), url.Values{"role": {"server"}})
+	if err != nil {
+		return "", err
+	}
+	return string(list.Bytes()), nil
+}
+
+func listOfNetBox(t testing.TB, mock *netboxmock.Server) string {
+	t.Helper()
+	list, err := fetchNetBox(t, mock, netboxmock.TokenV1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list
+}
+
+func namedMachine(node *apitest.Node, name string) (m *fleet.Machine) {
+	node.Cluster.View(func(st *fleet.State) {
+		m = append(st.MachinesByName(name), fleet.NoMachine)[0]
+	})
+	return m
+}
+
+func logIndex(node *apitest.Node) (index uint64) {
+	node.Cluster.View(func(st *fleet.State) { index = st.Index() })
+	return index
+}
+
+// The primary addresses are on the second NIC, and the out-of-band address is on the second management interface.
+var awkwardDevice = netboxmock.Device{ID: 1, Name: "db-1", Serial: "S1", AssetTag: "A-1", Status: "active", Role: "Server",
+	Site: "Hall 2", Rack: "R7", Facility: "F.1", Position: 7, Tags: []string{"Big Mem", "env:prod"},
+	PrimaryIP4: "10.20.0.5/24", PrimaryIP6: "2001:db8::5/64", OutOfBandIP: "10.9.0.5/24",
+	Interfaces: []netboxmock.Interface{
+		{Name: "docker0", Type: "bridge", MAC: "02:42:00:00:00:01"},
+		{Name: "eno1", MAC: "52:54:00:00:00:01", Addresses: []string{"10.30.0.5/24", "2001:db8:30::5/64"}},
+		{Name: "eno2", MAC: "52:54:00:00:00:02", Addresses: []string{"10.20.0.5/24", "2001:db8::5/64"}, HasNoPrimaryMAC: true},
+		{Name: "eno3", MAC: "52:54:00:00:00:03", IsDisabled: true},
+		{Name: "aux", MAC: "52:54:00:00:00:0E", IsManagement: true, Addresses: []string{"10.8.0.5/24"}},
+		{Name: "iDRAC", MAC: "52:54:00:00:00:0F", IsManagement: true, Addresses: []string{"10.9.0.5/24"}},
+	}}
+
+func describeImported(m *fleet.Machine) string {
+	others := fmt.Sprint(m.OtherAddresses, m.WaitingAddresses)
+	others = strings.NewReplacer("map[", "", "]", "").Replace(others)
+	text := fmt.Sprintln(m.IDs.Serial, slices.Sorted(slices.Values(m.IDs.MACs)), m.Address, "on", m.AddressCard(), m.Address6,
+		m.BMC, m.BondMACs, others, m.Labels, m.Note, m.BootsBy)
+	return strings.Join(strings.Fields(strings.ReplaceAll(text, "52:54:00:00:00:0", "M")), " ")
+}
+
+func TestNetBoxSourcesAgreeInAnyOrder(t *testing.T) {
+	t.Parallel()
+	const want = "S1 [M1 M2] 10.20.0.5/24 on M2 2001:db8::5/64 10.9.0.5 M1:10.30.0.5 " +
+		"map[asset-tag:A-1 big-mem:true env:prod rack:R7 role:Server site:Hall 2 status:active unit:7] disk"
+	for _, version := range []string{"4.0", "4.6"} {
+		mock := &netboxmock.Server{Version: version, Devices: []netboxmock.Device{awkwardDevice}}
+		lists := mock.Exports()
+		lists["api"] = listOfNetBox(t, mock)
+		for _, order := range []string{
+			"api", "devices.csv interfaces.csv", "interfaces.csv devices.csv", "interfaces.csv devices.json", "interfaces.csv api",
+			"devices.json api", "interfaces.json api", "devices.csv interfaces.json interfaces.csv", "interfaces.json devices.json interfaces.csv",
+		} {
+			node, s := newEmptyServer(t)
+			for name := range strings.FieldsSeq(order) {
+				if out := importList(t, s, "?rename=true", lists[name]); out.Refused > 0 || len(out.Rows) != 1 {
+					t.Errorf("%s, %s: %s gave %+v", version, order, name, out.Rows)
+				}
+			}
+			if got := describeImported(namedMachine(node, "db-1")); got != want {
+				t.Errorf("%s, %s:\ngot  %s\nwant %s", version, order, got, want)
+			}
+			for name, list := range lists {
+				before := logIndex(node)
+				if out := importList(t, s, "", list); out.Unchanged != 1 || logIndex(node) != before {
+					t.Errorf("%s, %s, then %s: got %+v and %d log entries, want no change", version, order, name, out.Rows, logIndex(node)-before)
+				}
+			}
+		}
+	}
+}
+
+func TestNetBoxBondsAndVLANs(t *testing.T) {
+	t.Parallel()
+	mock := &netboxmock.Server{Devices: []netboxmock.Device{{ID: 1, Name: "a", Status: "staged", Role: "Server", Site: "x",
+		PrimaryIP4: "10.20.0.5/24", Interfaces: []netboxmock.Interface{
+			{Name: "eno1", MAC: "52:54:00:00:00:01", Addresses: []string{"10.30.0.5/24"}},
+			{Name: "spare", MAC: "52:54:00:00:00:04"},
+			{Name: "eno2", MAC: "52:54:00:00:00:02", LAG: "bond0"},
+			{Name: "eno3", MAC: "52:54:00:00:00:03", LAG: "bond0"},
+			{Name: "bond0", Type: "lag", Addresses: []string{"10.40.0.5/24"}},
+			{Name: "vlan7", Type: "virtual", Parent: "bond0", Addresses: []string{"10.20.0.99/24", "10.20.0.5/24"}},
+		}}}}
+	node, s := newEmptyServer(t)
+	importList(t, s, "", listOfNetBox(t, mock))
+	const want = "[M1 M2 M3 M4] 10.20.0.5/24 on M2 M2 M3 M1:10.30.0.5 map[role:Server site:x status:staged]"
+	if got := describeImported(namedMachine(node, "a")); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	for name, list := range mock.Exports() { // in which nothing ties the VLAN to a NIC
+		if out := importList(t, s, "", list); out.Unchanged != 1 {
+			t.Errorf("%s: got %+v, want no change", name, out.Rows)
+		}
+	}
+}
+
+func TestNetBoxStatusSetsTheBootOfNewMachinesOnly(t *testing.T) {
+	t.Parallel()
+	statuses := []string{"planned", "staged", "inventory", "active", "offline", "failed", "decommissioning", "custom"}
+	mock := &netboxmock.Server{Devices: netboxmock.Servers(len(statuses))}
+	for i, status := range statuses {
+		mock.Devices[i].Status = status
+	}
+	lists := mock.Exports()
+	for _, first := range []string{listOfNetBox(t, mock), lists["devices.csv"], lists["devices.json"]} {
+		node, s := newEmptyServer(t)
+		out := importList(t, s, "", first)
+		if !strings.Contains(strings.Join(out.Warnings, " "), "--adopt") {
+			t.Errorf("got the warnings %q, want advice to adopt", out.Warnings)
+		}
+		// Later, the statuses are the other way round.
+		later := &netboxmock.Server{Devices: slices.Clone(mock.Devices)}
+		for i := range later.Devices {
+			later.Devices[i].Status = statuses[len(statuses)-1-i]
+		}
+		if out := importList(t, s, "", listOfNetBox(t, later)); out.Changed != len(statuses) {
+			t.Errorf("got %+v, want every status to change", out.Rows)
+		}
+		for i, d := range mock.Devices {
+			if got := namedMachine(node, d.Name).BootsBy; (got == "disk") != (i >= 3) {
+				t.Errorf("a device that was %s has boots_by %q", d.Status, got)
+			}
+		}
+	}
+}
+
+func TestNetBoxDoesNotTakeOverOtherMachines(t *testing.T) {
+	t.Parallel()
+	mock := &netboxmock.Server{Devices: []netboxmock.Device{awkwardDevice}}
+	lists := mock.Exports()
+	for _, c := range []struct{ existing, list string }{
+		{"name,mac\ndb-1,52:54:00:00:99:01", lists["interfaces.csv"]},
+		{"name,serial\ndb-1,OTHER", lists["devices.csv"]},
+		{"name,serial,asset tag\ndb-1,OTHER,A-2", lists["interfaces.csv"]},
+		{"name,serial\ndb-1,OTHER", listOfNetBox(t, mock)},
+		{"name,serial\ndb-1,OTHER", "name,mac\ndb-1,52:54:00:00:99:01"},
+	} {
+		_, s := newEmptyServer(t)
+		importList(t, s, "", c.existing)
+		if out := importList(t, s, "?rename=true", c.list); out.Refused != 1 {
+			t.Errorf("after %q: got %+v, want a refusal", c.existing, out.Rows)
+		}
+	}
+}
+
+func TestNetBoxKeepsTheProtocolOfABMC(t *testing.T) {
+	t.Parallel()
+	node, s := newEmptyServer(t)
+	importList(t, s, "", "name,serial,bmc\ndb-1,S1,redfish://10.9.0.5")
+	importList(t, s, "", listOfNetBox(t, &netboxmock.Server{Devices: []netboxmock.Device{awkwardDevice}}))
+	if m := namedMachine(node, "db-1"); m.BMC != "redfish://10.9.0.5" || m.Address == "" {
+		t.Errorf("got the BMC %q and the address %q", m.BMC, m.Address)
+	}
+}
+
+func TestReplacingAnAddressNeedsConfirmation(t *testing.T) {
+	t.Parallel()
+	const header = "mac,ip,ipv6,other_addresses\n02:00:00:00:00:01 02:00:00:00:00:02,"
+	for row, replaced := range map[string]string{
+		"10.0.0.6,,": "10.0.0.5", ",2001:db8::6,": "2001:db8::5", ",,02:00:00:00:00:02=10.1.0.6": "10.1.0.5",
+		"10.0.0.5/16,2001:DB8::5/64,": "",
+	} {
+		node, s := newEmptyServer(t)
+		importList(t, s, "", header+",,")
+		importList(t, s, "", header+"10.0.0.5/24,2001:db8::5,02:00:00:00:00:02=10.1.0.5") // it replaces nothing
+		if got := importList(t, s, "?dry_run=true", header+row).Rows[0].Replaces; strings.Join(got, " ") != replaced {
+			t.Errorf("%s replaces %q, want %q", row, got, replaced)
+		}
+		if replaced == "" {
+			importList(t, s, "", header+row)
+			continue
+		}
+		before := logIndex(node)
+		answer(t, s, "POST", "/api/v1/machines/import", header+row, http.StatusConflict)
+		if logIndex(node) != before {
+			t.Errorf("%s: a refused import wrote to the log", row)
+		}
+		if out := importList(t, s, "?rename=true", header+row); out.Changed != 1 {
+			t.Errorf("%s: got %+v, want a change", row, out.Rows)
+		}
+	}
+}
+
+func TestTenThousandNetBoxDevices(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
+	t.Parallel()
+	for version, token := range map[string]string{"4.0": netboxmock.TokenV1, "4.6": netboxmock.TokenV2} {
+		mock := &netboxmock.Server{Version: version, Devices: netboxmock.Servers(10_000)}
+		requests, status := 0, http.StatusInternalServerError
+		mock.Before = func(w http.ResponseWriter, _ *http.Request) bool {
+			requests++
+			if requests == 110 { // about halfway
+				w.Header().Set("Retry-After", "0")
+				w.WriteHeader(status)
+			}
+			return requests == 110
+		}
+		if _, err := fetchNetBox(t, mock, token); err == nil {
+			t.Errorf("%s: got a list despite a failed page", version)
+		}
+		requests, status = 0, http.StatusTooManyRequests
+		list, err := fetchNetBox(t, mock, token)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Logf("%s: %d requests, %d bytes", version, requests, len(list))
+		_, s := newEmptyServer(t)
+		if out := importList(t, s, "", list); out.Added != 10_000 {
+			t.Errorf("%s: got %d added, and first %+v", version, out.Added, out.Rows[0])
+		}
+	}
+}
+
+// BenchmarkNetBox measures the CLI's part, including the mock's work, and the node's part of a first and a second run.
+func BenchmarkNetBox(b *testing.B) {
+	for _, devices := range []int{1000, 10_000} {
+		mock := &netboxmock.Server{Devices: netboxmock.Servers(devices)}
+		var list string
+		b.Run(fmt.Sprint("fetch/", devices), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				list = listOfNetBox(b, mock)
+			}
+		})
+		if list == "" { // the fetch was not selected
+			continue
+		}
+		var s *api.Server
+		send := func(b *testing.B) {
+			if w := call(s, "POST", "/api/v1/machines/import", list, "Content-Type", "text/csv"); w.Code != http.StatusOK {
+				b.Fatal(w.Body)
+			}
+		}
+		b.Run(fmt.Sprint("first/", devices), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				b.StopTimer()
+				_, s = newEmptyServer(b)
+				b.StartTimer()
+				send(b)
+			}
+		})
+		b.Run(fmt.Sprint("second/", devices), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				send(b)
+			}
+		})
+	}
+}

@@ -1,0 +1,218 @@
+package hostlist
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// NetBox's CSV exports, JSON exports and API responses are all read as ordinary lists (columns.go, interfaces.go).
+// This file has the rules that apply only to NetBox.
+
+// netBoxKind is the type of object in a row from NetBox. It is empty for any other row.
+type netBoxKind string
+
+const (
+	netBoxDevice    netBoxKind = "devices"
+	netBoxInterface netBoxKind = "interfaces"
+	netBoxMAC       netBoxKind = "MAC addresses"
+)
+
+// netBoxStatusKey marks the entries that NetBoxList writes.
+const netBoxStatusKey = "netbox_status"
+
+// netBoxColumns holds the list's names for the columns that need NetBox's rules.
+type netBoxColumns struct {
+	kind                              netBoxKind
+	rack, device, deviceID            string
+	nicType, enabled, primaryMAC, ips string
+	parent, bridge                    string
+}
+
+// netBoxNIC is what NetBox says about an interface, besides its name and LAG.
+type netBoxNIC struct {
+	device    string // tells devices of the same name apart
+	isVirtual bool
+	primary   deviceAddresses // those that this interface holds
+}
+
+// deviceAddresses are a device's primary and out-of-band addresses.
+type deviceAddresses struct {
+	Address, Address6, BMC string
+	MAC                    string // of the NIC that has Address in LPMOS
+}
+
+// IsFromNetBox reports whether the row is a NetBox device, or the interfaces of one.
+func (r Row) IsFromNetBox() bool { return r.netBox != "" }
+
+// IsActiveInNetBox reports whether NetBox says that the device is in production.
+func (r Row) IsActiveInNetBox() bool { return r.IsFromNetBox() && r.Labels["status"] == "active" }
+
+// MayBeInUse reports whether the host must be assumed to run an OS: a DHCP server has a reservation for it, or NetBox
+// does not say that it is unused.
+func (r Row) MayBeInUse() bool {
+	if r.IsFromNetBox() {
+		return !slices.Contains([]string{"planned", "staged", "inventory"}, r.Labels["status"])
+	}
+	return r.Reservations != nil
+}
+
+// findNetBoxColumns recognizes NetBox by its columns, and returns the meanings that differ from the usual ones. find
+// returns the list's name for the first of some columns that it has.
+func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string]column {
+	has := func(names ...string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return find(name) == "" })
+	}
+	c := netBoxColumns{device: find("devicename", "device")}
+	meanings := map[string]column{}
+	switch {
+	case has("name", "mgmtonly", "devicename"), has("name", "managementonly", "device"):
+		c.kind = netBoxInterface
+		c.deviceID = find("deviceid")
+		c.nicType = find("typevalue", "type")
+		c.enabled = find("enabled")
+		c.primaryMAC = find("primarymac", "macaddress")
+		c.ips = find("ipaddresses")
+		c.parent = find("parentname")
+		c.bridge = find("bridgename")
+		meanings[find("macaddressesmacaddress")] = knownColumns["macaddresses"]
+		// These describe the interface. A nested key without a meaning would not reach applyNetBoxRules.
+		for _, name := range []string{find("tags"), find("typevalue"), c.deviceID, c.parent, c.bridge} {
+			meanings[name] = column{isMapped: true}
+		}
+	case has("macaddress", "parent", "interface"):
+		c.kind = netBoxMAC
+		c.device = find("parent")
+		meanings[find("tags")] = column{isMapped: true}
+		meanings[find("comments")] = column{isMapped: true}
+	case has("statusvalue", "sitename"), has("status", "rackface", "oobip"), has(plainName(netBoxStatusKey)):
+		c.kind = netBoxDevice
+		c.rack = find("rack")
+		meanings[find("statusvalue", "status", plainName(netBoxStatusKey))] = column{field: "label", label: "status"}
+	}
+	// A column has one meaning in a file, and "name" would need two.
+	if c.kind != "" && r.netBox.kind != "" && c.kind != r.netBox.kind {
+		r.overLimit = errors.New("the file mixes NetBox's devices and interfaces; import them from separate files")
+	}
+	r.netBox = c
+	delete(meanings, "")
+	return meanings
+}
+
+// cutSuffix splits the text that a CSV export has for a related object. A device is "NAME (ASSET TAG)", and a rack is
+// "NAME (FACILITY ID)".
+func cutSuffix(text string) (name, suffix string) {
+	name, suffix, found := strings.Cut(text, " (")
+	if !found || !strings.HasSuffix(suffix, ")") {
+		return text, ""
+	}
+	return name, strings.TrimSuffix(suffix, ")")
+}
+
+// applyNetBoxRules corrects a row that has been read like any other.
+func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
+	value := func(name string) string {
+		i := slices.IndexFunc(cells, func(c cell) bool { return c.name == name })
+		if name == "" || i < 0 {
+			return ""
+		}
+		return trim(cells[i].value)
+	}
+	c := r.netBox
+	row.netBox = c.kind
+	if c.kind == netBoxDevice {
+		if status := row.Labels["status"]; status != "" {
+			row.Labels["status"] = strings.ToLower(status)
+		}
+		if r.isTable() && same(row.Labels["rack"], value(c.rack)) {
+			row.Labels["rack"], _ = cutSuffix(row.Labels["rack"])
+		}
+		row.dropBMCAsAddress()
+		return
+	}
+
+	row.nic.device = cmp.Or(value(c.deviceID), value(c.device))
+	if r.isTable() {
+		var assetTag string
+		row.Name, assetTag = cutSuffix(row.Name)
+		if assetTag != "" {
+			row.label("asset-tag", assetTag)
+		}
+	}
+	if c.kind == netBoxMAC {
+		row.nic.name += " " + strings.Join(row.MACs, " ") // several MACs of one interface are not a bond
+		if row.nic.device == "" {
+			row.Problem = "the MAC address is not assigned to a device in NetBox; assign it, or remove the row"
+		}
+		return
+	}
+
+	nicType := strings.ToLower(value(c.nicType))
+	row.nic.isVirtual = slices.Contains([]string{"virtual", "bridge", "lag", "link aggregation group (lag)"}, nicType)
+	row.nic.bond = cmp.Or(row.nic.bond, strings.ToLower(cmp.Or(value(c.parent), value(c.bridge))))
+	primaryMAC, err := parseMAC(value(c.primaryMAC))
+	if err == nil && slices.Contains(row.MACs, primaryMAC) {
+		row.MACs = []string{primaryMAC}
+	}
+	if isNo(value(c.enabled)) {
+		row.MACs, row.Address, row.Address6 = nil, "", ""
+	} else if r.hostNamed != nil && r.column(c.ips).field == "address" {
+		row.preferAddresses(r.hostNamed(row.Name), splitList(value(c.ips)))
+	}
+}
+
+// preferAddresses finds a device's primary and out-of-band addresses among those of an interface. Only the list of
+// devices says which they are.
+func (r *Row) preferAddresses(device Host, addresses []string) {
+	ipOf := func(address string) string { return Host{Address: address}.IP() }
+	for _, address := range addresses {
+		switch ip := ipOf(address); {
+		case same(ip, device.BMC):
+			r.BMC, r.nic.primary.BMC = ip, ip
+		case same(ip, device.IP()):
+			r.Address, r.nic.primary.Address = address, address
+			r.nic.primary.MAC = cmp.Or(device.MACs...)
+		case same(ip, ipOf(device.Address6)):
+			r.Address6, r.nic.primary.Address6 = address, address
+		}
+	}
+}
+
+// dropBMCAsAddress handles the sites that make the BMC's address a device's primary IP. The OS must not get it.
+func (r *Row) dropBMCAsAddress() {
+	if same(r.IP(), r.BMC) {
+		r.Warnings = append(r.Warnings, "the primary IP address was skipped because it belongs to the BMC")
+		r.Address = ""
+	}
+}
+
+// dropVirtualMACs removes the MACs that only virtual interfaces have, unless the device has no others. A LAG keeps a
+// member's MAC, because nothing else connects the two in a CSV export.
+func dropVirtualMACs(rows []Row) {
+	isPhysical := map[string]bool{}
+	for _, row := range rows {
+		for _, mac := range row.MACs {
+			if !row.nic.isVirtual {
+				isPhysical[mac] = true
+			}
+		}
+	}
+	if len(isPhysical) == 0 {
+		return
+	}
+	for i := range rows {
+		rows[i].MACs = slices.DeleteFunc(rows[i].MACs, func(mac string) bool { return !isPhysical[mac] })
+	}
+}
+
+// primaryAddresses collects what preferAddresses has found in a device's rows.
+func primaryAddresses(rows []Row) (primary deviceAddresses) {
+	for _, row := range rows {
+		primary.Address = cmp.Or(primary.Address, row.nic.primary.Address)
+		primary.Address6 = cmp.Or(primary.Address6, row.nic.primary.Address6)
+		primary.MAC = cmp.Or(primary.MAC, row.nic.primary.MAC)
+		primary.BMC = cmp.Or(primary.BMC, row.nic.primary.BMC)
+	}
+	return primary
+}
