@@ -286,7 +286,7 @@ func (s *State) CheckNew(e MachineEdit) *Error {
 	if !e.OnlyNew {
 		return nil
 	}
-	m := s.TargetOf(e)
+	m, _ := s.editTarget(e) // planEdit reports its refusals
 	if m == nil {
 		return nil
 	}

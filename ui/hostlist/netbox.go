@@ -86,7 +86,8 @@ func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string
 		c.device = find("parent")
 		meanings[find("tags")] = column{isMapped: true}
 		meanings[find("comments")] = column{isMapped: true}
-	case has("statusvalue", "sitename"), has("status", "rackface", "oobip"), has(plainName(netBoxStatusKey)):
+	case has("statusvalue", "sitename"), has(plainName(netBoxStatusKey)),
+		has("status", "rackface", "oobip"), has("status", "tenant", "site", "manufacturer"): // All Data, and the default view
 		c.kind = netBoxDevice
 		c.rack = find("rack")
 		meanings[find("statusvalue", "status", plainName(netBoxStatusKey))] = column{field: "label", label: "status"}
@@ -157,7 +158,7 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	}
 	if isNo(value(c.enabled)) {
 		row.MACs, row.Address, row.Address6 = nil, "", ""
-	} else if r.hostNamed != nil && r.column(c.ips).field == "address" {
+	} else if r.hostNamed != nil && r.meaning(c.ips).field == "address" {
 		row.preferAddresses(r.hostNamed(row.Name), splitList(value(c.ips)))
 	}
 }
