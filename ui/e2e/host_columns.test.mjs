@@ -48,6 +48,14 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await page.click('dialog:has-text("Import complete") footer button');
   await page.waitForSelector('dialog[open]', { state: 'detached' });
   assert.equal((await node.api('machines/SN-1')).name, 'web-07');
+
+  await node.api('machines/web-07', { address: '10.0.0.7' }, 'PUT');
+  await page.setInputFiles('#file', { name: 'new.csv', mimeType: 'text/csv', buffer: Buffer.from('name,ip\nweb-07,10.0.0.8\n') });
+  await sees('dialog', 'This list replaces IP addresses of 1 existing machine');
+  await sees('[data-confirm=import]', 'Import 1 machine, renumbering 1');
+  assert.ok(await page.$eval('[data-confirm=import]', (el) => !el.matches(':focus')));
+  await page.click('[data-confirm=import]');
+  await sees('dialog', 'Import complete: 0 added, 1 changed');
 });
 
 test("a DHCP server's hosts are adopted, and the preview lists the options that will differ", async (t) => {
