@@ -72,7 +72,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if rapid.Bool().Draw(t, "sharing") {
 			return NoteSharing{NodeID: node, Subnet: subnet, OtherID: "n1", OtherSubnet: subnet, Sharing: oneOf(t, "how", SharingSame, SharingSeparate)}
 		}
-		return PutNode{Node{ID: node, Level: r.s.level, Networks: oneOf(t, "networks", nil, []string{subnet})}}
+		return PutNode{Node{ID: node, Level: r.s.level, Networks: oneOf(t, "networks", nil, []string{subnet}),
+			Networks6: oneOf(t, "IPv6 networks", nil, []string{}, []string{"2001:db8:1::/64"}),
+			BootURLs:  oneOf(t, "boot URLs", nil, []string{"http://[2001:db8:1::1]:80"}, []string{"http://10.0.0.250:80"})}}
 	case 1:
 		b := debian()
 		facts := wire.ImageFacts{Table: "gpt", Root: 1, Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: gb}}}
@@ -104,8 +106,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 			session, claim = rapid.SampledFrom([]string{"k1", "k2"}).Draw(t, "key"), rapid.SampledFrom([]string{"c1", "c2"}).Draw(t, "code")
 		}
 		return ReportMachine{Claim: claim, ClaimMAC: rapid.SampledFrom(macs).Draw(t, "claim's mac"), ClaimExpires: r.at.Add(time.Duration(rapid.IntRange(-1, 9).Draw(t, "lasts")) * time.Second), Renew: rapid.IntRange(0, 9).Draw(t, "renews") == 0,
-			NewID: "m" + fresh, MAC: mac, IP: rapid.SampledFrom([]string{"", "10.0.0.1", "10.0.0.2"}).Draw(t, "ip"),
-			BootID: rapid.SampledFrom([]string{"b1", "b2"}).Draw(t, "boot"), SessionHash: session, Inventory: inventory(uuid, serial, mine, disks...)}
+			NewID: "m" + fresh, MAC: mac, IP: rapid.SampledFrom([]string{"", "10.0.0.1", "10.0.0.2", "2001:db8:9:0:5054:ff:fe00:3"}).Draw(t, "ip"),
+			DualStack: rapid.Bool().Draw(t, "dual stack"),
+			BootID:    rapid.SampledFrom([]string{"b1", "b2"}).Draw(t, "boot"), SessionHash: session, Inventory: inventory(uuid, serial, mine, disks...)}
 	case 5:
 		if rapid.Bool().Draw(t, "displaced") {
 			return NoteDisplaced{SessionHash: rapid.SampledFrom([]string{"", "k1", "k2"}).Draw(t, "session")}

@@ -205,6 +205,7 @@ func writeLog(t *testing.T, name string) {
 	keptInLog(r, do)
 	dismissalInLog(r, do)
 	bmcJobsInLog(r, do)
+	ipv6InLog(do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,7 @@ package fleet
 
 import (
 	"bytes"
-	"net"
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
@@ -15,12 +15,16 @@ func (m *Machine) NetbootedOverIPv6() bool {
 	if err != nil || !addr.Is6() || m.Inventory == nil || m.Inventory.Uplink != nil {
 		return false
 	}
-	mac, err := net.ParseMAC(m.AgentMAC)
-	if err != nil {
+	mac, err := hex.DecodeString(strings.ReplaceAll(m.AgentMAC, ":", ""))
+	if err != nil || len(mac) != 6 {
 		return false
 	}
 	return bytes.HasSuffix(addr.AsSlice(), []byte{mac[0] ^ 2, mac[1], mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5]})
 }
+
+// HasOnlyIPv6 reports whether the machine's last agent booted on a network without IPv4. The machine's leases are then
+// left from an earlier network.
+func (m *Machine) HasOnlyIPv6() bool { return m.NetbootedOverIPv6() && !m.DualStack }
 
 // bootAddresses lists the addresses at which the nodes serve machines.
 func (s *State) bootAddresses() (addresses []netip.Addr) {
@@ -39,7 +43,7 @@ func (s *State) needsIPv6ToNetboot(m *Machine) bool {
 	if s.level < LevelHistory || m.Inventory == nil || m.BootsByVirtualMedia() {
 		return false
 	}
-	if !m.NetbootedOverIPv6() || m.DualStack {
+	if !m.HasOnlyIPv6() {
 		served := s.bootAddresses()
 		return len(served) > 0 && !slices.ContainsFunc(served, netip.Addr.Is4)
 	}
@@ -70,6 +74,10 @@ func (s *State) isBehindIPv6Relay(m *Machine) bool {
 	return slices.ContainsFunc(served, netip.Addr.Is6) && !slices.ContainsFunc(served, network.Contains)
 }
 
+// thenReport ends the refusals that rest on the last report. An installed machine boots its disk, so it does not report
+// a change by itself.
+const thenReport = ". After a change to its firmware or network, update its inventory with lpmos machine boot %[1]s agent"
+
 // checkNetbootOverIPv6 refuses a machine that can boot the agent only over IPv6, if its inventory shows that this fails.
 func (s *State) checkNetbootOverIPv6(m *Machine) error {
 	if !s.needsIPv6ToNetboot(m) {
@@ -78,15 +86,16 @@ func (s *State) checkNetbootOverIPv6(m *Machine) error {
 	switch inv := m.Inventory; {
 	case inv.Firmware.Mode == "bios":
 		return refuse(Conflict, "machine %s has BIOS firmware, which cannot network boot over IPv6; "+
-			"switch it to UEFI and network boot it once, or serve IPv4 on its network", m.Name)
+			"switch it to UEFI, or serve IPv4 on its network"+thenReport, m.Name)
 	case !s.isBehindIPv6Relay(m):
 		return nil
 	case inv.Firmware.SecureBoot:
 		return refuse(Conflict, "machine %s has Secure Boot on, which does not work behind a DHCPv6 relay; "+
-			"attach a node to its network, or serve IPv4 there", m.Name)
+			"turn it off and run lpmos machine set %[1]s --bootloader ipxe, attach a node to its network, "+
+			"or serve IPv4 there"+thenReport, m.Name)
 	case inv.CPU.Arch == "arm64":
 		return refuse(Conflict, "machine %s has an arm64 CPU, which cannot network boot behind a DHCPv6 relay; "+
-			"attach a node to its network, or serve IPv4 there", m.Name)
+			"attach a node to its network, or serve IPv4 there"+thenReport, m.Name)
 	}
 	return nil
 }
@@ -99,13 +108,13 @@ func (s *State) checkProfileOverIPv6(m *Machine, p *Profile) error {
 	switch {
 	case s.isBehindIPv6Relay(m):
 		return refuse(Conflict, "machine %s is behind a DHCPv6 relay, where only the agent can boot, and not profile %s; "+
-			"attach a node to its network, or serve IPv4 there", m.Name, p.Name)
+			"attach a node to its network, or serve IPv4 there"+thenReport, m.Name, p.Name)
 	case p.Kind == ProfileScript:
 		return refuse(Conflict, "machine %s boots over IPv6, where iPXE is not used, but profile %s is an iPXE script; "+
-			"use a profile with a kernel, or serve IPv4 on its network", m.Name, p.Name)
+			"use a profile with a kernel, or serve IPv4 on its network"+thenReport, m.Name, p.Name)
 	case p.NeedsIPv4():
 		return refuse(Conflict, "machine %s is on a network without IPv4, but profile %s configures only IPv4; "+
-			"install an image instead, or serve IPv4 on that network", m.Name, p.Name)
+			"install an image instead, or serve IPv4 on that network"+thenReport, m.Name, p.Name)
 	}
 	return s.checkNetbootOverIPv6(m)
 }

@@ -620,7 +620,7 @@ func recordData(t *testing.T, out, version string) {
 
 	// Network settings, bonds, regions and relayed installs.
 	const relayed = "10.5.0.0/24"
-	do(fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level, Networks: []string{lan},
+	do(fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level, Networks: []string{lan}, Networks6: []string{"2001:db8:1::/64"},
 		DHCPOptions: map[string]map[string]string{lan: {"router": "192.0.2.1"}}}},
 		fleet.NoteSharing{NodeID: "n2", Subnet: lan, OtherID: id.Node, OtherSubnet: lan, Sharing: fleet.SharingSeparate},
 		fleet.NoteSubnets{NodeID: "n2", Subnets: []string{"10.4.9.1/24"}},
@@ -632,6 +632,11 @@ func recordData(t *testing.T, out, version string) {
 	rented.Uplink = &wire.Uplink{Cards: []string{macN(86)}, Address: "192.0.2.86/24", Gateway: "192.0.2.1"}
 	rented.Host = &wire.Host{Relay: "rented:22"}
 	do(fleet.SurveyMachine{NewID: "m86", Hostname: "old-86", RegionID: "dc1", IP: "192.0.2.86", Inventory: rented})
+
+	// A boot over IPv6 on a dual-stack network.
+	overIPv6 := report(96, "a")
+	overIPv6.IP, overIPv6.DualStack = "2001:db8:1:0:5054:ff:fe00:96", true
+	do(overIPv6)
 
 	// An installer that runs as a task.
 	do(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Erases: true, Kernel: file("linux"),

@@ -15,7 +15,7 @@ import (
 // planSSH gives the new OS the ports of the host's sshd.
 func planSSH(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 	host := m.Inventory.HostNetwork()
-	if host == nil || img.System().Talos() || !takesFirstBootData(p, img) {
+	if host == nil || img.System().Talos() || !takesFirstBootData(img) {
 		return
 	}
 	if slices.ContainsFunc(host.SSHPorts, func(port int) bool { return port != wire.DefaultSSHPort }) {
@@ -23,9 +23,10 @@ func planSSH(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 	}
 }
 
-func takesFirstBootData(p *wire.Plan, img *planning.Image) bool {
+func takesFirstBootData(img *planning.Image) bool {
 	system := img.System()
-	return system.Ignition() || (!p.Layout.NoSeed && !system.Silent() && system != wire.ConfigTalosMetal)
+	hasNoSeed := img.Facts != nil && img.Facts.NoSeed != ""
+	return system.Ignition() || (!hasNoSeed && !system.Silent() && system != wire.ConfigTalosMetal)
 }
 
 // lostAccess says why the way by which the machine is reached now would not lead to the new OS, or returns nil.

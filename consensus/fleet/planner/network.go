@@ -48,7 +48,7 @@ func networkFor(set settings.Settings, m *planning.Machine, img *planning.Image)
 		return carried.plan(m, img)
 	}
 	form := set.Network
-	if form == nil && set.NetworkConfig == "" && m.IPv6Only {
+	if form == nil && set.NetworkConfig == "" && m.IPv6Only && takesFirstBootData(img) {
 		form = &settings.NetworkForm{} // only for this plan: the task's settings stay as they were given
 	}
 	if form == nil || m.Inventory == nil {

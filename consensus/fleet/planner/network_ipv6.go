@@ -42,9 +42,14 @@ func HasAgentAddress(p *wire.Plan, agentIP string) bool {
 	return strings.Contains(p.FirstBoot.NetworkConfig, `addresses: ["`+agentIP+`/64"]`) && isIPv6(agentIP)
 }
 
-// warnOfMissingIPv6 warns of network settings that rely on IPv4 where there is none.
-func warnOfMissingIPv6(p *wire.Plan, m *planning.Machine) {
-	if m.IPv6Only && !slices.ContainsFunc(AddressesOf(p, nil, m.AgentMAC).Static, netip.Addr.Is6) {
+// warnOfMissingIPv6 warns of an OS that relies on IPv4 where the nodes serve none. That is no known failure, because
+// another DHCP server, another NIC or SLAAC may give it an address.
+func warnOfMissingIPv6(p *wire.Plan, m *planning.Machine, img *planning.Image) {
+	switch {
+	case !m.IPv6Only:
+	case !takesFirstBootData(img):
+		warn(p, found("network_not_applied", "image", img.Name))
+	case !slices.ContainsFunc(AddressesOf(p, nil, m.AgentMAC).Static, netip.Addr.Is6):
 		warn(p, found("cannot_report_over_ipv4", "machine", m.Name, "address", m.AgentIPv6))
 	}
 }

@@ -97,3 +97,17 @@ func TestTheOSKeepsTheAgentsAddressWithoutIPv4(t *testing.T) {
 		})
 	}
 }
+
+func TestAnImageWithoutFirstBootDataIsNotPromisedTheAgentsAddress(t *testing.T) {
+	t.Parallel()
+	p := newPairing()
+	p.Machine.AgentIPv6, p.Machine.IPv6Only = agentIPv6, true
+	p.Image.Facts.NoSeed = "its partition table is full"
+	plan, said := p.plan()
+	if !plan.Installs() || HasAgentAddress(&plan, agentIPv6) || strings.Contains(said, "keeps the address") {
+		t.Errorf("got the network %q and %s, want an install without the agent's address", plan.FirstBoot.NetworkConfig, said)
+	}
+	if !strings.Contains(said, "cannot configure the network") {
+		t.Errorf("got %s, want a warning that the network is not configured", said)
+	}
+}

@@ -17,7 +17,7 @@ func explainNetwork(p *wire.Plan, in planning.Input) {
 	present := presentNetwork(m)
 	if present == nil {
 		warnOfUnservedAddress(p, in)
-		warnOfMissingIPv6(p, m)
+		warnOfMissingIPv6(p, m, in.Image)
 		return
 	}
 	u, isSurveyed := uplinkOf(m), m.Inventory.HostNetwork() != nil
@@ -43,7 +43,7 @@ func explainNetwork(p *wire.Plan, in planning.Input) {
 	}
 
 	config := p.FirstBoot.NetworkConfig
-	if !takesFirstBootData(p, in.Image) {
+	if !takesFirstBootData(in.Image) {
 		warn(p, found("network_not_applied", "image", in.Image.Name))
 		config = "{version: 2, ethernets: {any: {dhcp4: true}}}"
 	}
