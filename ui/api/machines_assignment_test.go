@@ -214,6 +214,29 @@ func TestPatternsReplaceOnlyWhatWasShown(t *testing.T) {
 	r.has("address", "10.0.7.12/24", "10.0.7.13/24")
 }
 
+func TestPatternsRespectTheAddressOfAnInstalledMachine(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	var installed types.MachineList
+	if err := json.Unmarshal(call(s, "GET", "/api/v1/machines?phase=installed", "").Body.Bytes(), &installed); err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(installed.Machines, func(m types.Machine) bool { return !m.Protected && m.Address == "" && m.CurrentAddress != "" })
+	if i < 0 {
+		t.Fatal("no installed machine has only a DHCP address")
+	}
+	m := installed.Machines[i]
+	set := func(pattern string, status int) {
+		t.Helper()
+		answer(t, s, "POST", machinesURL+"actions", fmt.Sprintf(`{"action":"edit","machines":[%q],"record":{"address":%q}}`, m.ID, pattern), status)
+	}
+	set("10.0.7.{11..50}", 409)
+	set(m.CurrentAddress[:strings.LastIndex(m.CurrentAddress, ".")]+".{2..254}", 200)
+	if got := answer(t, s, "GET", machinesURL+m.ID, "", 200)["address"]; got != m.CurrentAddress {
+		t.Errorf("got address %v, want %s", got, m.CurrentAddress)
+	}
+}
+
 func TestPatternsSeparateMachinesThatShareALabel(t *testing.T) {
 	t.Parallel()
 	r := newPatternRack(t, 2)

@@ -12,7 +12,7 @@ import { parseLabels } from '../lib/labels.js';
 
 /** @param {API.Outcome} o */
 function assignmentRow(o) {
-  const lines = o.left_out ? [`Left out: ${o.left_out}.`] : o.changes ?? ['No change.'];
+  const lines = o.left_out ? [`Left out: ${o.left_out}.`] : o.changes ?? [o.problem ?? 'No change.'];
   return [h('dt', null, o.name), h('dd', null, lines.map((line) => h('div', null, line)),
     o.replaces && h('div', null, h('b', null, `Replaces ${o.replaces.join(', ')}`)),
     o.warnings?.map((warning) => h('div.hint', null, `Warning: ${warning}.`)))];
@@ -28,6 +28,7 @@ function confirmAssignment(request, plan) {
     says: replaced > 0 && `This replaces existing addresses on ${machines(replaced)}.`,
     body: [h('dl.facts.refusals', { tabIndex: 0 }, plan.machines.map(assignmentRow))],
     run: () => api.actOnMachines({ ...request, assignment: plan.assignment }),
+    done: (answer) => showRefusals(answer.machines),
   });
 }
 
@@ -52,7 +53,7 @@ export function askToEdit(ids, names) {
       const request = { action: 'edit', machines: ids, record };
       /** @type {API.Outcomes} */
       const plan = await api.actOnMachines({ ...request, dry_run: true });
-      if (plan.assignment) return () => confirmAssignment(request, plan);
+      if (plan.assignment || record.address || record.address6) return () => confirmAssignment(request, plan);
       const answer = await api.actOnMachines(request);
       return () => showRefusals(answer.machines);
     },
