@@ -32,7 +32,11 @@ func (f fleetAdapter) record(mac string) netboot.Record {
 		shared.Addr, _ = netip.ParseAddr(reserved.Address) // the rules have checked it
 	}
 	otherPorts := slices.DeleteFunc(m.BondOf(mac), func(port string) bool { return port == mac })
-	return netboot.Record{Options: machineOptions(m.DHCPFor(mac)), Shared: shared, Bond: otherPorts}
+	record := netboot.Record{Options: machineOptions(m.DHCPFor(mac)), Shared: shared, Bond: otherPorts}
+	if m.Replaced != nil && m.Replaced.Address == m.AddressOf(mac) {
+		record.Replaced = m.Replaced.MACs
+	}
+	return record
 }
 
 // reservedFor returns what a node's configuration reserves for a NIC, or else for another port of its bond.

@@ -299,6 +299,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Firmware:    bios.FirmwareService{Inventory: n.power.FirmwareInventory},
 			RAIDPlanner: raid.Reviewer{View: state.View, Connect: n.power.WithSession},
 			Catalog:     catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
+			ProbeOS:     n.witness.ProbeOS,
 			Sightings:   boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			EncryptBackup: encryptBackup, Defer: state.Defer, Services: n.services, SupportBundle: n.supportBundler(),

@@ -69,7 +69,7 @@ func (r *responder) fixed(mac string) (netip.Addr, bool) {
 	}
 	// A lease from an earlier range may still be running.
 	isFreeFor := func(nic string) bool { return !r.leases.HeldByAnother(a, nic) }
-	return a, isFreeFor(mac) || slices.ContainsFunc(r.reserved.recordOf(mac).Bond, isFreeFor)
+	return a, isFreeFor(mac) || slices.ContainsFunc(r.reserved.recordOf(mac).sameClient(), isFreeFor)
 }
 
 // available reports whether an unknown client may have addr.

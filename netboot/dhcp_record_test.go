@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net/netip"
 	"testing"
+	"time"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // withRecords gives the setup reservations and the records of known machines.
@@ -94,5 +97,23 @@ func TestAReservationCoversTheWholeBond(t *testing.T) {
 	s.withRecords(t, []Reservation{own}, map[string]Record{macB: {Bond: []string{macA}}})
 	if addr, _ := s.reserved.Address(macB); addr != own.Addr || s.reserved.optionsFor(macB).MTU != 9000 {
 		t.Errorf("the second port gets %s and %+v", addr, s.reserved.optionsFor(macB))
+	}
+}
+
+func TestTheLeaseOfAReplacedMachineDoesNotBlockItsSpare(t *testing.T) {
+	t.Parallel()
+	addr := netip.MustParseAddr("10.77.0.100")
+	for _, replaced := range [][]string{nil, {macA}} {
+		s := newSetup(t, ModeDHCP)
+		terms := wholeRange(span("10.77.0.100", "10.77.0.100"))
+		terms.Unsynced = true // other leases in the range block no known machine
+		s.leases.Grant(macA, addr, s.clock().Add(time.Hour), terms, func(lease.Granted, error) {})
+		s.fleet.keeps(macB, addr)
+		s.withRecords(t, nil, map[string]Record{macB: {Replaced: replaced}})
+		offer, _ := s.ask(t, packet{kind: discover, mac: macB})
+		getsIt := offer != nil && offer.YourIPAddr.String() == addr.String()
+		if want := replaced != nil; getsIt != want {
+			t.Errorf("after replacing %v, the spare gets the address: %t, want %t", replaced, getsIt, want)
+		}
 	}
 }

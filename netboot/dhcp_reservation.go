@@ -33,7 +33,12 @@ type Record struct {
 	Shared Reservation
 	// Bond lists the other ports of the NIC's bond. They share its address.
 	Bond []string
+	// Replaced lists the NICs of a dead machine whose address this NIC has taken over. Their leases of it have ended.
+	Replaced []string
 }
+
+// sameClient returns the other NICs whose leases do not keep this NIC from its address.
+func (r Record) sameClient() []string { return slices.Concat(r.Bond, r.Replaced) }
 
 const (
 	// reservedTo is how long one card of an unknown machine keeps the reservation from its other cards.
@@ -195,7 +200,7 @@ func (r *responder) heldByAnother(addr netip.Addr, mac string) bool {
 		return false
 	}
 	isHolder := func(port string) bool { return !r.leases.ProvisionallyHeld(addr, port) }
-	return !slices.ContainsFunc(r.reserved.recordOf(mac).Bond, isHolder)
+	return !slices.ContainsFunc(r.reserved.recordOf(mac).sameClient(), isHolder)
 }
 
 // optionsFor returns a machine's own options, even while its address is not free. r may be nil.

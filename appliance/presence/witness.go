@@ -82,6 +82,20 @@ func (w *Witness) ask(ctx context.Context, questions []question) map[string]find
 	return all
 }
 
+// ProbeOS has the nodes at its site probe a machine's OS now. If none of them can, it returns the last known answer.
+func (w *Witness) ProbeOS(ctx context.Context, m *fleet.Machine) (answers, isProbed bool) {
+	f := w.ask(ctx, []question{{MachineID: m.ID, ForRollout: true}})[m.ID]
+	switch {
+	case f.Answered.IsValid():
+		return true, true
+	case f.Probed:
+		return false, f.ByARP || fleet.IsProbed(m) // any other OS may drop pings
+	case f.NoProbe:
+		return false, false
+	}
+	return fleet.IsProbed(m) && m.RunsSystem() && m.UnseenSince().IsZero() && !m.IsOff(), false
+}
+
 // askPeer returns nothing after any error, which includes a node that is too old to know the call.
 func (w *Witness) askPeer(ctx context.Context, n *relay.Node, questions []question) (found map[string]finding) {
 	questions = slices.DeleteFunc(slices.Clone(questions), func(q question) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -57,11 +58,37 @@ func (r *ProblemReporter) Run(ctx context.Context) error {
 			}
 			trackers[kind].observe(records[kind], group, unobserved)
 			if report := trackers[kind].next(records[kind], group, r.Now()); report != nil {
+				report.Text = plain.Cut(report.Text + r.replacedText(records[kind], *report))
 				r.propose(ctx, *report)
 			}
 		}
 	}
 	return nil
+}
+
+// replacedText names the machines that an event drops because a spare took their place. The spare has the same name,
+// so the event would read as a recovery.
+func (r *ProblemReporter) replacedText(last fleet.ReportedProblem, report fleet.ReportProblem) (text string) {
+	if report.Text == "" {
+		return ""
+	}
+	dropped := map[string]bool{}
+	for _, key := range openKeys(last) {
+		id, _, _ := strings.Cut(key, "/")
+		dropped[id] = true
+	}
+	for _, key := range openKeys(report.Problem) {
+		id, _, _ := strings.Cut(key, "/")
+		delete(dropped, id)
+	}
+	r.Cluster.View(func(st *fleet.State) {
+		for _, m := range st.Machines() {
+			if m.Replaced != nil && dropped[m.Replaced.MachineID] {
+				text += " (" + m.Name + " did not recover, but was replaced with a spare)"
+			}
+		}
+	})
+	return text
 }
 
 // records returns what has been reported, by kind, and whether any webhook wants reports.

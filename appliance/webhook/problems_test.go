@@ -244,3 +244,35 @@ func TestARestartOfANodeIsNoEvent(t *testing.T) {
 		}
 	})
 }
+
+func TestAReplacedMachineIsNotReportedAsRecovered(t *testing.T) {
+	withProblemRig(t, func(r *problemRig) {
+		do := func(body fleet.Body) {
+			if _, err := r.Propose(r.t.Context(), body); err != nil {
+				r.t.Fatal(err)
+			}
+		}
+		r.stop()
+		do(fleet.PutMachines{Edits: []fleet.MachineEdit{
+			{NewID: "m1", Name: "web-01", MACs: []string{"52:54:00:00:00:01"}}, {NewID: "m2", MACs: []string{"52:54:00:00:00:02"}},
+		}})
+		do(fleet.ReportProblem{Problem: fleet.ReportedProblem{Keys: []string{"m1/"},
+			Summary: fleet.ProblemSummary{Kind: "down", Title: "Down", Count: 1, Names: []string{"web-01"}}}})
+		replace := fleet.ReplaceMachine{MachineID: "m1", SpareID: "m2"}
+		plan, err := r.state.PlanReplacement(replace)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		replace.Hash = plan.Hash
+		do(replace)
+		r.restart()
+		r.wait(redetectTime + promptly)
+		r.View(func(s *fleet.State) {
+			changes := s.ChangesAfter(0)
+			last := changes[len(changes)-1]
+			if last.Type != fleet.ProblemClearedEvent || !strings.Contains(last.Text, "web-01 did not recover") {
+				r.t.Errorf("got the event %s %q, want the problem closed without a recovery", last.Type, last.Text)
+			}
+		})
+	})
+}

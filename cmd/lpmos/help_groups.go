@@ -28,7 +28,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos machine": {
 		{"View", "list show history console ssh check record"},
 		{"Pools", "allocate extend return reassign"},
-		{"Inventory", "add import export known-hosts set rename forget"},
+		{"Inventory", "add import export known-hosts set rename replace forget"},
 		{"Power and boot", "power boot medium bmc bios raid cancel-job firmware"},
 		{"Data protection", "protect unprotect certificate recovery-key"},
 		{"Warnings", "resolve"},

@@ -66,6 +66,7 @@ var commandPages = map[string]string{
 	"lpmos machine console":      "docs/power.md#consoles",
 	"lpmos machine known-hosts":  "docs/first-boot.md",
 	"lpmos machine recovery-key": "docs/encryption.md#the-recovery-key",
+	"lpmos machine replace":      "docs/replace.md",
 	"lpmos machine export":       "docs/inventory.md#export",
 	"lpmos machine import":       "docs/inventory.md#import-a-host-list",
 	"lpmos machine list":         "docs/command-line.md#filters",

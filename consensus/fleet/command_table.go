@@ -200,6 +200,8 @@ var commandsOfLevel = map[int]map[string]Body{
 		"approve_raid":   ApproveRAID{},
 		"note_bmc_job":   NoteBMCJob{},
 		"cancel_bmc_job": CancelBMCJob{},
+
+		"replace_machine": ReplaceMachine{},
 	},
 }
 

@@ -163,6 +163,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if rapid.Bool().Draw(t, "what") {
 			return DeleteTask{TaskID: task}
 		}
+		if rapid.Bool().Draw(t, "replace") {
+			return anyReplacement(t, r, machine)
+		}
 		return DeleteMachine{MachineID: machine}
 	case 16, 17, 18, 19, 20:
 		return anyClusterBody(t, r)

@@ -206,6 +206,7 @@ func writeLog(t *testing.T, name string) {
 	dismissalInLog(r, do)
 	bmcJobsInLog(r, do)
 	ipv6InLog(do)
+	replacementInLog(r, do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -136,6 +136,9 @@ type Machine struct {
 	// KeptSpec is how it was installed, once that task has been deleted, or while an installer's OS has not reported.
 	// See State.InstalledWith.
 	KeptSpec *Spec `json:"kept_spec,omitempty"`
+	// Replaced is set if it was a spare, and Inherited until it is first installed. They need LevelHistory.
+	Replaced  *Replaced  `json:"replaced,omitempty"`
+	Inherited *Inherited `json:"inherited,omitempty"`
 	// Unfinished is set from the first destructive byte until the install, or an erase that takes
 	// the system, completes: the disk does not boot.
 	Unfinished bool `json:"unfinished,omitempty"`

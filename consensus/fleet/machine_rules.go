@@ -329,6 +329,12 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	if err := s.CheckForget(m); err != nil {
 		return nil, err
 	}
+	s.forget(m, c)
+	return nil, nil
+}
+
+// forget deletes a machine that has passed CheckForget.
+func (s *State) forget(m *Machine, c Command) {
 	s.dropHolderSecrets(m.ID)
 	s.keepOpenLoss(m)
 	s.keepKeyRing(m)
@@ -338,5 +344,4 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	s.settle(m.TaskID)
 	s.events = append(s.events, Event{Type: EventMachineDeleted, MachineID: m.ID})
 	s.recordMachine(c, m, audit.Fact{Kind: "machine.forgotten"})
-	return nil, nil
 }

@@ -164,6 +164,8 @@ func (s *State) checkActor(c Command) error {
 		return s.checkAllShown(c, b.MachineID)
 	case DeleteMachine:
 		return s.checkAllShown(c, b.MachineID)
+	case ReplaceMachine:
+		return s.checkAllShown(c, b.MachineID, b.SpareID)
 	case AcceptMissingDisks:
 		return s.checkAllShown(c, b.MachineID)
 	case AskCheck:

@@ -9,8 +9,12 @@ import (
 )
 
 // InstalledWith returns how the machine's system was installed, if that is known. The task says so
-// for as long as it exists, so that large user data is not stored a second time.
+// for as long as it exists, so that large user data is not stored a second time. A spare has the settings of the
+// machine that it replaced.
 func (s *State) InstalledWith(m *Machine) (Spec, bool) {
+	if m.Inherited != nil && m.Inherited.Spec != nil {
+		return *m.Inherited.Spec, true
+	}
 	if m.KeptSpec != nil && (m.Installed != nil || m.KeptSpec.Profile != "") {
 		return *m.KeptSpec, true
 	}
@@ -98,6 +102,8 @@ func (s *State) keepPreparedCopy(m *Machine, image string) string {
 	switch {
 	case m.Installed != nil:
 		used = m.Installed.Image
+	case m.Inherited != nil && m.Inherited.Spec != nil:
+		used = m.Inherited.Spec.Image
 	case task != nil: // a failed reinstall leaves no installed OS
 		used = task.Spec.Image
 	}
@@ -142,9 +148,10 @@ func (s *State) OwnSettings(m *Machine) Settings {
 	return spec.Settings
 }
 
-// reinstalls reports whether the batch may erase only the machine's old OS.
+// reinstalls reports whether the batch may erase only the machine's old OS. A spare has none, so it gets an ordinary
+// install with the inherited settings.
 func (b CreateBatch) reinstalls(m *Machine) bool {
-	return b.Reinstall && (!b.InstallNew || m.Installed != nil)
+	return b.Reinstall && m.Inherited == nil && (!b.InstallNew || m.Installed != nil)
 }
 
 // SpecFor returns what a new task of the batch would install on the machine.

@@ -316,6 +316,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 	old := s.machines[m.ID]
 	m.dropForeignRAID(old)
 	m.forgetMendedFaults()
+	m.dropUsedInheritance()
 	s.stampAllocation(old, m)
 	s.followOutage(old, m)
 	s.followProof(old, m)

@@ -31,6 +31,9 @@ func (s *shared) machine(m *Machine) {
 	m.Inventory = inv
 	s.inventory(inv)
 	s.spec(m.KeptSpec)
+	if m.Inherited != nil {
+		s.spec(m.Inherited.Spec)
+	}
 	if inv != nil {
 		for i := range inv.Disks {
 			s.contents(&inv.Disks[i].Contents)

@@ -140,6 +140,8 @@ type Config struct {
 	ImageIntact func(ctx context.Context, digest string) error
 	// ImageLacksLogin reports whether an image is known to have no password or authorized key. It may be nil.
 	ImageLacksLogin func(digest string) bool
+	// ProbeOS is presence.Witness.ProbeOS. It may be nil.
+	ProbeOS func(context.Context, *fleet.Machine) (answers, isProbed bool)
 
 	Cluster     Cluster
 	Images      Images

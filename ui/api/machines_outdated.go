@@ -65,9 +65,9 @@ func driftAdvice(drift types.SiteDrift) string {
 
 // settingsNotices are what a review says about the settings of an install. m may be nil.
 func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsNamed bool) (notices []types.Notice) {
-	if m != nil && sp.Reinstall != nil {
+	if mayRepeatSettings(m, sp) && !sp.OnlyErases() {
 		if !presetIsNamed && m.Preset == "" {
-			notices = savedSettingsNotices(st, m, sp)
+			notices = append(savedSettingsNotices(st, m, sp), inheritedNotices(m)...)
 		}
 		if text := outdatedCopy(st, sp.Image); text != "" {
 			notices = append(notices, view.Warnings("Prepared image is outdated", text)...)

@@ -103,7 +103,7 @@ func droppedFromPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, 
 		return nil
 	}
 	var saved fleet.Spec // what a reinstall merely repeats is no loss
-	if m != nil && sp.Reinstall != nil {
+	if mayRepeatSettings(m, sp) {
 		saved, _ = st.InstalledWith(m)
 	}
 	base := preset.Without(without)

@@ -22,7 +22,7 @@ func checkAgainstPreset(st *fleet.State, m *fleet.Machine, sp fleet.Spec, asked 
 		return types.NewProblem(http.StatusConflict, fmt.Sprintf("machine %s is assigned preset %s, which encrypts the OS disk, "+
 			"but %s does not; specify --preset %[2]s, or confirm with --allow-unencrypted", m.Name, m.Preset, sourceText(sp.Settings)))
 	}
-	if sp.Reinstall != nil && len(asked.SSHKeys) == 0 {
+	if mayRepeatSettings(m, sp) && len(asked.SSHKeys) == 0 {
 		return checkRemovedKeys(st, m, sp)
 	}
 	return nil

@@ -159,6 +159,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/webhooks/none":                       "PUT PATCH DELETE",
 		"/api/v1/webhooks/none/test":                  "POST",
 		"/api/v1/webhook-events":                      "GET HEAD",
+		"/api/v1/machines/m-99/replace":               "POST",
 		"/api/v1/machines/m-99/settle":                "POST",
 		"/api/v1/leases":                              "GET HEAD",
 		"/api/v1/leases/none/release":                 "POST",

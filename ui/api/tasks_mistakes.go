@@ -111,7 +111,7 @@ func changedPresetNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec) []ty
 		isNotFromPreset := (name == "image" && preset.Image == "") || (name == "disk" && m.Disk != "")
 		return isNotFromPreset || includesSetting(sp.Overrides, name)
 	})
-	if sp.Reinstall != nil && m.Preset == "" && len(changed) > 0 {
+	if mayRepeatSettings(m, sp) && m.Preset == "" && len(changed) > 0 {
 		saved, _ := st.InstalledWith(m)
 		if saved.Preset == sp.Preset { // savedSettingsNotices has the rest
 			changed = filterSettings(changed, differingSettings(saved.Settings, sp.Settings))

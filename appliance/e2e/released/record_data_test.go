@@ -618,6 +618,18 @@ func recordData(t *testing.T, out, version string) {
 	failing := state().Task("t85").Plan.Disks()[0].DiskID
 	finish("t85", 85, fleet.FinishInstall{Error: &wire.TaskError{Code: wire.CodeDiskError, Message: "the disk broke", Replace: true, Trace: filled[wire.TaskError]().Trace, Failing: []wire.DiskID{failing}}})
 
+	// A spare replaces a machine whose settings name a disk.
+	do(server(96, "a"), server(97, "a"), fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m96", Address: new("192.0.2.96")}}})
+	order("t96", 96, fleet.Settings{Image: "tiny-1", Disk: "A"})
+	finish("t96", 96, fleet.FinishInstall{})
+	replace := fleet.ReplaceMachine{MachineID: "m96", SpareID: "m97"}
+	replacement, refused := state().PlanReplacement(replace)
+	if refused != nil {
+		t.Fatal(refused)
+	}
+	replace.Hash = replacement.Hash
+	do(replace)
+
 	// Network settings, bonds, regions and relayed installs.
 	const relayed = "10.5.0.0/24"
 	do(fleet.PutNode{Node: fleet.Node{ID: "n2", Name: "n2", Level: fleet.Level, Networks: []string{lan}, Networks6: []string{"2001:db8:1::/64"},

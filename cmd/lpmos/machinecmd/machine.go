@@ -62,7 +62,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), powercmd.MachineBIOS(node), powercmd.MachineRAID(node),
 		powercmd.MachineCancelJob(node), powercmd.MachineFirmware(node), machineCheck(node))
 	cmd.AddCommand(machineCertificate(node), machineRecording(node), machineMedium(node), machineHistory(node))
-	cmd.AddCommand(machineRecoveryKey(node), machineSSH(node))
+	cmd.AddCommand(machineRecoveryKey(node), machineSSH(node), machineReplace(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))
 	return cmd
 }

@@ -150,6 +150,7 @@ var CurrentWording = Wording{
 		"machine.many_edited":         "{by} added {added} and changed {changed} machines: {machines}",
 		"machine.code_issued":         "a one-time code was issued to boot the agent without PXE ({door})",
 		"machine.forgotten":           "{by} removed the machine from the inventory",
+		"machine.replaced":            "{by} replaced machine {old}[old_serial| (serial {old_serial})] with spare {spare_name} ({spare}): {changes}",
 		"machine.address_assigned":    "{by} assigned IP address {address} to NIC {mac} on machine {machine}",
 		"machine.lease_released":      "{by} released {address} before the lease for {mac} expired",
 		"machine.address_removed":     "{by} removed the IP address assigned to machine {machine}",

@@ -127,6 +127,11 @@ func (c *Client) DeleteMachine(ctx context.Context, id string) error {
 	return c.request(ctx, http.MethodDelete, segment("machines", id), nil, nil, nil)
 }
 
+// ReplaceMachine has a spare take over the role of a dead machine, or previews that.
+func (c *Client) ReplaceMachine(ctx context.Context, id string, req types.ReplaceRequest) (types.Replacement, error) {
+	return call[types.Replacement](ctx, c, http.MethodPost, segment("machines", id, "replace"), nil, req)
+}
+
 // RecoveryKeys returns at least one key of a machine, a forgotten machine or a disk. The read is audited.
 func (c *Client) RecoveryKeys(ctx context.Context, machine string) (types.RecoveryKeyList, error) {
 	return call[types.RecoveryKeyList](ctx, c, http.MethodPost, segment("machines", machine, "recovery-keys"), nil, nil)
