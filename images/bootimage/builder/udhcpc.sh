@@ -2,7 +2,7 @@
 # What udhcpc runs when it has an address, or has it no more.
 case "$1" in
 deconfig)
-  ip address flush dev "$interface"
+  ip -4 address flush dev "$interface" # after a boot over IPv6, that address must stay
   ip link set "$interface" up
   ;;
 bound | renew)
