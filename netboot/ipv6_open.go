@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 
 	"github.com/insomniacslk/dhcp/dhcpv6"
 	"github.com/vishvananda/netlink"
@@ -24,28 +23,33 @@ func findLink6(in Interface) (link, error) {
 	if err != nil {
 		return link{}, MissingInterface(in.Name)
 	}
-	addrs, err := netlink.AddrList(nic, unix.AF_INET6)
+	attrs := nic.Attrs()
+	own, flags, err := OwnIPv6(attrs.Index, in.IPv6[0])
 	if err != nil {
 		return link{}, fmt.Errorf("interface %s: read its IPv6 addresses: %w", in.Name, err)
 	}
-	var own []netip.Addr
-	for _, a := range addrs {
-		addr, _ := netip.AddrFromSlice(a.IP)
-		// A tentative address cannot be bound, and a temporary one would be gone before an installed OS reports to it.
-		isUsable := a.Flags&(unix.IFA_F_TENTATIVE|unix.IFA_F_TEMPORARY) == 0
-		if isUsable && in.IPv6[0].Contains(addr) {
-			own = append(own, addr)
-		}
-	}
-	if len(own) == 0 {
+	if !own.IsValid() || flags&unix.IFA_F_TENTATIVE != 0 {
 		return link{}, fmt.Errorf("interface %s has no usable address in %s, the first network of its ipv6 setting; "+
 			"give it one, or correct the setting", in.Name, in.IPv6[0])
 	}
-	attrs := nic.Attrs()
-	return link{
-		Interface: in, index: attrs.Index, mac: attrs.HardwareAddr,
-		addr: slices.MinFunc(own, netip.Addr.Compare), subnet: in.IPv6[0],
-	}, nil
+	return link{Interface: in, index: attrs.Index, mac: attrs.HardwareAddr, addr: own, subnet: in.IPv6[0]}, nil
+}
+
+// OwnIPv6 returns a NIC's lowest address in a network, with the kernel's flags. A tentative address cannot be bound, so
+// it comes last. A temporary one does not count, because it would be gone before an installed OS reports to it.
+func OwnIPv6(index int, network netip.Prefix) (own netip.Addr, flags int, err error) {
+	all, err := netlink.AddrList(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: index}}, netlink.FAMILY_V6)
+	for _, a := range all {
+		addr, _ := netip.AddrFromSlice(a.IP) // an invalid address is in no network
+		if !network.Contains(addr) || a.Flags&unix.IFA_F_TEMPORARY != 0 {
+			continue
+		}
+		tentative, wasTentative := a.Flags&unix.IFA_F_TENTATIVE, flags&unix.IFA_F_TENTATIVE
+		if !own.IsValid() || tentative < wasTentative || (tentative == wasTentative && addr.Less(own)) {
+			own, flags = addr, a.Flags
+		}
+	}
+	return own, flags, err
 }
 
 // ServedIPv6 returns the attached IPv6 network of each interface that has one now.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/agent/plain/service"
@@ -25,7 +24,8 @@ func (u *Used) InspectIPv6(in netboot.Interface, nic netboot.NIC) Status {
 	}
 
 	status := Status{Report: reportUsable(in, nic, nil)}
-	own, flags := addressIn(nic, network)
+	addr, flags, _ := netboot.OwnIPv6(nic.Index, network) // an interrupted list is still used
+	own := netip.PrefixFrom(addr, network.Bits())
 	if own.IsValid() {
 		u.setIPv6(in.Name, own)
 	}
@@ -60,24 +60,6 @@ func (u *Used) InspectIPv6(in netboot.Interface, nic netboot.NIC) Status {
 		status.Report.Problem = fmt.Sprintf("interface %s is not served over IPv6: %s", in.Name, cause)
 	}
 	return status
-}
-
-// addressIn returns a NIC's lowest stable address in a network, with the kernel's flags. It prefers usable addresses.
-func addressIn(nic netboot.NIC, network netip.Prefix) (own netip.Prefix, flags int) {
-	link := &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: nic.Index}}
-	all, _ := netlink.AddrList(link, netlink.FAMILY_V6) // an interrupted list is still returned
-	for _, a := range all {
-		addr, _ := netip.AddrFromSlice(a.IP) // an invalid address is in no network
-		if !network.Contains(addr) || a.Flags&unix.IFA_F_TEMPORARY != 0 {
-			continue
-		}
-		tentative, wasTentative := a.Flags&unix.IFA_F_TENTATIVE, flags&unix.IFA_F_TENTATIVE
-		if !own.IsValid() || tentative < wasTentative || (tentative == wasTentative && addr.Less(own.Addr())) {
-			own = netip.PrefixFrom(addr, network.Bits())
-			flags = a.Flags
-		}
-	}
-	return own, flags
 }
 
 func (u *Used) setIPv6(name string, own netip.Prefix) {
