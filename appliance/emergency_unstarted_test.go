@@ -146,6 +146,24 @@ func TestTasksFromBeforeARestoreMayHaveStarted(t *testing.T) {
 	})
 }
 
+func TestATaskCannotWaitIfAnotherNodeServesTheMachineOverIPv6(t *testing.T) {
+	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
+		o.openTasks()
+		for _, node := range o.Nodes {
+			if node.ID() != o.node.member.Node.ID() {
+				o.do(fleet.PutNode{Node: fleet.Node{ID: node.ID(), Name: node.ID(), RegionID: "dc1", Level: fleet.Level,
+					Networks6: []string{"2001:db8:9::/64"}}})
+			}
+		}
+		o.cut()
+		for agentIP, want := range map[string]bool{"2001:db8:1::5": true, "2001:db8:9::5": false} {
+			if got := o.node.emergency.CanWait(o.stored(1), o.taskOf(1), agentIP); got != want {
+				t.Errorf("an agent at %s: got can wait %t, want %t", agentIP, got, want)
+			}
+		}
+	})
+}
+
 func TestWhichTasksCannotWait(t *testing.T) {
 	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
 		o.openTasks()

@@ -61,9 +61,10 @@ func (a *Access) servesAlone(addresses []string) bool {
 			}
 		}
 		a.cfg.Node.View(func(s *fleet.State) {
-			self, host := a.cfg.Node.ID(), netip.PrefixFrom(addr, 32)
+			self, host := a.cfg.Node.ID(), netip.PrefixFrom(addr, addr.BitLen())
+			network6 := netip.PrefixFrom(addr, 64).Masked().String()
 			isShared = isShared || slices.ContainsFunc(s.Nodes(), func(other *fleet.Node) bool {
-				hasSubnet := s.Sharing(other.ID, other.ID, host) == fleet.SharingSame
+				hasSubnet := s.Sharing(other.ID, other.ID, host) == fleet.SharingSame || slices.Contains(other.Networks6, network6)
 				return other.ID != self && hasSubnet && s.Sharing(self, other.ID, host) != fleet.SharingSeparate
 			})
 		})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -88,6 +89,9 @@ func (w *TalosWatcher) list(now time.Time, withStale bool) (systems []awaited) {
 			addrs := addresses(m, nil)
 			if planned, err := netip.ParseAddr(m.IP()); err == nil && !slices.Contains(addrs, planned) {
 				addrs = append(addrs, planned)
+			}
+			if m.HasOnlyIPv6() { // another host may have its old lease now
+				addrs = distinct(append(planner.AddressesOf(t.Plan, nil, m.AgentMAC).Static, installedAt))
 			}
 			fresh := now.Sub(t.FinishedAt) < freshFor
 			if fresh && len(addrs) == 0 {

@@ -17,8 +17,17 @@ import (
 
 // justInstalled has one machine, at 10.1.0.1, whose system has not reported.
 func justInstalled(t *testing.T, system wire.Configurer) *rack {
+	return justInstalledFrom(t, system, "")
+}
+
+// justInstalledFrom is justInstalled for a machine whose agent has another address by now, unless agentIP is empty.
+func justInstalledFrom(t *testing.T, system wire.Configurer, agentIP string) *rack {
 	r := &rack{state: consensustest.Fleet(t, 1, 0)}
 	do := func(b fleet.Body) any {
+		if report, ok := b.(fleet.ReportMachine); ok && agentIP != "" {
+			report.IP = agentIP
+			b = report
+		}
 		result, err := r.Propose(t.Context(), b)
 		if err != nil {
 			t.Fatal(err)
@@ -37,6 +46,17 @@ func justInstalled(t *testing.T, system wire.Configurer) *rack {
 		return do(b)
 	})
 	return r
+}
+
+func TestTalosWithoutIPv4IsNotSoughtAtItsOldLease(t *testing.T) {
+	w := TalosWatcher{
+		Cluster:  justInstalledFrom(t, wire.ConfigTalos, agentAddress6),
+		Networks: func() []Network { return []Network{{Prefix: netip.MustParsePrefix("2001:db8:1::/64")}} },
+	}
+	got, want := w.list(time.Now(), true), []netip.Addr{netip.MustParseAddr(agentAddress6)}
+	if len(got) != 1 || !slices.Equal(got[0].addrs, want) {
+		t.Errorf("got %v, want one machine at %v", got, want)
+	}
 }
 
 func TestTalosIsUpWhenItsPortAnswers(t *testing.T) {

@@ -37,7 +37,7 @@ func (d *wakeDriver) Power(ctx context.Context, action Action) error {
 		}
 	}
 	if !sent {
-		return &Error{Kind: KindUnreachable, Text: "no boot network is available for sending the Wake-on-LAN packet", Hint: "Press the machine's power button."}
+		return &Error{Kind: KindUnreachable, Text: "no IPv4 boot network is available for sending the Wake-on-LAN packet", Hint: "Press the machine's power button."}
 	}
 	return nil
 }

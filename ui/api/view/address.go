@@ -52,7 +52,7 @@ func ExpectedAddress(m *fleet.Machine, install *fleet.Task, dhcpStopped bool) st
 		served = cmp.Or(served, m.AssignedAddresses()[port])
 	}
 	found := cmp.Or(static, served, reported, m.AddressOf(nic), m.AddressOf(m.AgentMAC), m.AgentIP, m.IP())
-	if dhcpStopped || (m.NetbootedOverIPv6() && !m.DualStack) { // a lease would be left from an earlier network
+	if dhcpStopped || m.HasOnlyIPv6() {
 		found = cmp.Or(static, reported, m.AgentIP, found)
 	}
 	for _, mac := range m.IDs.MACs {

@@ -32,7 +32,8 @@ func (f *CopyFinder) allSources() []imageSource {
 			f.overlaps = st.Overlaps()
 			for i := range f.sources {
 				source := &f.sources[i]
-				for _, text := range cmp.Or(st.Node(source.ID), &fleet.Node{}).Networks {
+				node := cmp.Or(st.Node(source.ID), &fleet.Node{})
+				for _, text := range slices.Concat(node.Networks, node.Networks6) {
 					network, err := netip.ParsePrefix(text)
 					if err == nil {
 						source.networks = append(source.networks, network)

@@ -59,6 +59,24 @@ func TestWhichNodeHasToHoldTheImage(t *testing.T) {
 	}
 }
 
+func TestAnIPv6MachineWaitsForTheNodeOnItsNetwork(t *testing.T) {
+	t.Parallel()
+	f := finderOf(t, siteNode{"n1", "dc1", "10.1.0.0/24", 6, false}, siteNode{"n2", "dc1", "10.2.0.0/24", 2, false})
+	branch := fleet.Node{ID: "n2", Name: "n2", RegionID: "dc1", Level: fleet.Level, Networks6: []string{"2001:db8:2::/64"}}
+	f.View(func(st *fleet.State) {
+		for _, body := range []fleet.Body{fleet.RaiseLevel{Level: fleet.Level}, fleet.PutNode{Node: branch}} {
+			if _, _, err := st.Apply(st.Index()+1, fleet.Command{At: time.Unix(1, 0), Body: body}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	m := &fleet.Machine{RegionID: "dc1", AgentIP: "2001:db8:2:0:5054:ff:fe12:3456"}
+	const want = "image big is copied to n2 (2 of 6 chunks so far)"
+	if got := f.LocalWait(m, fleet.ImageContent("big", "d")); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestOneSubnetAtTwoSitesOfOneRegion(t *testing.T) {
 	t.Parallel()
 	const subnet = "10.2.0.0/24"
