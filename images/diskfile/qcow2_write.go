@@ -23,6 +23,9 @@ const (
 	dataAt
 )
 
+// Qcow2Bytes returns how much WriteQcow2 writes for a number of clusters.
+func Qcow2Bytes(clusters int) int64 { return dataAt + int64(clusters)*ClusterBytes }
+
 // WriteQcow2 streams a raw disk as a qcow2 (version 2). It reads only the clusters that start at the given offsets,
 // which must be distinct multiples of ClusterBytes within the disk. The rest of the disk becomes zeros.
 func WriteQcow2(w io.Writer, disk io.ReaderAt, size int64, clusters []int64) error {

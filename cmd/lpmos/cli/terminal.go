@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -72,29 +70,6 @@ func awaitLine(ctx context.Context, next func() (string, error)) (string, error)
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-}
-
-// Upload shows the progress of an image upload on a terminal.
-type Upload struct {
-	File        *os.File
-	Total, sent int64
-	Out         io.Writer
-	Now         func() time.Time
-	last        time.Time
-}
-
-// Stat lets the client announce the size to the node.
-func (u *Upload) Stat() (fs.FileInfo, error) { return u.File.Stat() }
-
-// Read reads the file and updates the progress five times a second.
-func (u *Upload) Read(b []byte) (int, error) {
-	n, err := u.File.Read(b)
-	u.sent += int64(n)
-	if now := u.Now(); now.Sub(u.last) >= 200*time.Millisecond {
-		u.last = now
-		_, _ = fmt.Fprint(u.Out, ClearLine+Transferred(uint64(u.sent), uint64(u.Total))+" sent")
-	}
-	return n, err
 }
 
 // Colourful reports whether to use colours: on a terminal, unless turned off (no-color.org).

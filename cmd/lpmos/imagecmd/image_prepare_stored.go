@@ -87,3 +87,13 @@ func recipesOf(ctx context.Context, c *client.Client) (recipes []catalog.Entry, 
 	}
 	return recipes, err
 }
+
+// upload imports a disk that was prepared or captured.
+func (p *preparing) upload(ctx context.Context, c *client.Client, order types.ImageOrder, name string) (types.Image, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return types.Image{}, err
+	}
+	defer func() { _ = f.Close() }()
+	return Upload{Order: order, Log: p.Log, Compress: true}.Send(ctx, c, f)
+}

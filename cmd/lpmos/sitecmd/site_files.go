@@ -66,6 +66,11 @@ func measureImage(name string, img *site.Image) error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
+	// A checksum would have to cover the holes. Every raw disk gets a digest, so a copy without holes is no change.
+	if raw := images.ExamineRaw(f); raw != nil {
+		img.Digest, err = raw.Digest(f)
+		return err
+	}
 	sum := sha256.New()
 	_, err = io.Copy(sum, f)
 	img.SHA256 = hex.EncodeToString(sum.Sum(nil))
@@ -161,7 +166,7 @@ func (a *applying) uploadImage(need types.SiteNeed) error {
 			return err
 		}
 		defer func() { _ = f.Close() }()
-		_, err = a.client.UploadImage(a.cmd.Context(), *need.Image, f)
+		_, err = imagecmd.Upload{Order: *need.Image, Progress: cli.Terminal(a.cmd.ErrOrStderr())}.Send(a.cmd.Context(), a.client, f)
 		return err
 	}
 	return errors.New("the node requested an image that is not in the site configuration")
