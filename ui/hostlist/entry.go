@@ -56,8 +56,9 @@ type walker struct {
 }
 
 func (r *reader) leavesOf(host node) *walker {
-	w := &walker{reader: r}
+	w := &walker{reader: r, leaves: make([]leaf, 0, r.lastLeaves)}
 	w.run(host)
+	r.lastLeaves = len(w.leaves)
 	return w
 }
 

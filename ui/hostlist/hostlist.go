@@ -115,6 +115,7 @@ type reader struct {
 	examples        map[string]example
 	expanded        int
 	steps           int
+	lastLeaves      int // of the previous entry, since the entries of a list are alike
 	nicColumns      nicColumns
 	netBox          netBoxColumns
 	hostNamed       func(name string) Host

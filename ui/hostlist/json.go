@@ -154,9 +154,15 @@ func (p *jsonParser) string() (s string, err error) {
 			end++
 		}
 	}
+	if end < len(p.text) && p.text[p.at] == '"' && !strings.ContainsFunc(p.text[p.at:end], needsDecoding) {
+		s, p.at = strings.Clone(p.text[p.at+1:end]), end+1 // json.Unmarshal would take most of the parser's time
+		return s, nil
+	}
 	if end >= len(p.text) || json.Unmarshal([]byte(p.text[p.at:end+1]), &s) != nil {
 		return "", p.expected("a string in straight double quotes, on one line")
 	}
 	p.at = end + 1
 	return s, nil
 }
+
+func needsDecoding(r rune) bool { return r == '\\' || r < ' ' || r == utf8.RuneError }

@@ -86,7 +86,7 @@ func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string
 		c.device = find("parent")
 		meanings[find("tags")] = column{isMapped: true}
 		meanings[find("comments")] = column{isMapped: true}
-	case has("statusvalue", "sitename"), has(plainName(netBoxStatusKey)),
+	case has("statusvalue"), has(plainName(netBoxStatusKey)),
 		has("status", "rackface", "oobip"), has("status", "tenant", "site", "manufacturer"): // All Data, and the default view
 		c.kind = netBoxDevice
 		c.rack = find("rack")

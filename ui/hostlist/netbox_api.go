@@ -48,7 +48,7 @@ func (l *NetBoxList) Add(id int, device []byte, interfaces []NetBoxInterface) er
 		return fmt.Errorf("device %d: %w", id, err)
 	}
 	l.interfaces.hostNamed = func(string) Host { return host.Host }
-	var rows []Row
+	rows := make([]Row, 0, len(interfaces))
 	for _, nic := range interfaces {
 		addresses := node{key: "ip_addresses", text: strings.Join(nic.Addresses, " ")}
 		row, err := l.interfaces.readNetBoxObject(netBoxInterface, nic.JSON, addresses)

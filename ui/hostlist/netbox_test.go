@@ -37,7 +37,7 @@ func TestNetBoxExports(t *testing.T) {
 }
 
 const (
-	netBoxDeviceJSON = `{"name": "a", "serial": "S", "status": {"value": "active"}, "site": {"name": "x"}, "tags": [{"name": "A b", "slug": "c"}],
+	netBoxDeviceJSON = `{"name": "a", "serial": "S", "status": {"value": "active"}, "tags": [{"name": "A b", "slug": "c"}],
 		"primary_ip4": {"address": "10.0.0.5/24"}}`
 	netBoxInterfaceJSON = `{"name": "e1", "device": {"id": 1, "name": "a"}, "mgmt_only": false, "lag": {"name": "b"}, "mac_address": null,
 		"mac_addresses": [{"mac_address": "52:54:00:00:00:01"}]}`
