@@ -411,8 +411,16 @@ func TestTwoNetworksOnOneWire(t *testing.T) {
 // Relays and hosts advertised to machines keep the addresses leased here; nobody else gets those.
 func TestAServerKeepsTheAddressItIsNamedBy(t *testing.T) {
 	t.Parallel()
-	for name, at := range map[string]string{"a name server": "10.77.0.100", "the next server": "10.77.0.101", "a relay of another network": "10.77.0.102"} {
+	for name, at := range map[string]string{
+		"a name server": "10.77.0.100", "the next server": "10.77.0.101", "a relay of another network": "10.77.0.102",
+		"the router of a static route": "10.77.0.150",
+	} {
 		in := testInterface(ModeDHCP)
+		route, err := ParseRoute("10.8.0.0/16 via 10.77.0.150")
+		if err != nil {
+			t.Fatal(err)
+		}
+		in.Options.Routes = []Route{route}
 		in.DNS, in.Options.NextServer = addrs("10.77.0.100"), netip.MustParseAddr("10.77.0.101")
 		in.Networks = []Network{{Prefix: netip.MustParsePrefix("10.80.0.0/16"), Range: span("10.80.0.100", "10.80.0.199"), Relays: addrs("10.77.0.102")}}
 		s := newSetupAt(t, in, "10.77.0.1/24", nil)

@@ -31,7 +31,7 @@ func newNetworkTable(l link) *networkTable {
 				t.byRelay[relay] = n
 			}
 		}
-		for _, server := range slices.Concat(n.DNS, n.relays, []netip.Addr{n.Options.NextServer}) {
+		for _, server := range n.servers() {
 			if server.Is4() {
 				t.servers[server.As4()] = true
 			}

@@ -143,8 +143,8 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 	isDynamic := lease.State == shared.LeaseLent
 	leavesRange := leaseRangeOf(before["range"]).contains(addr) && !leaseRangeOf(after["range"]).contains(addr)
 	becomes := func(key string) bool {
-		return slices.Contains(strings.Split(after[key], ","), lease.Address) &&
-			!slices.Contains(strings.Split(before[key], ","), lease.Address)
+		words := func(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
+		return slices.Contains(words(after[key]), lease.Address) && !slices.Contains(words(before[key]), lease.Address)
 	}
 	switch {
 	case after == nil:
@@ -153,7 +153,7 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 		return types.LeaseEnds, "will not be renewed because the network has no DHCP range"
 	case isDynamic && leavesRange:
 		return types.LeaseMoves, "gets an address in the new range when it renews"
-	case becomes("router"):
+	case becomes("router"), isDynamic && becomes("routes"):
 		return types.LeaseMoves, "loses its IP address, which will be used by the router"
 	case isDynamic && (becomes("dns") || becomes("relays")):
 		return types.LeaseMoves, "loses its IP address, which will be used by a DNS server or relay"
