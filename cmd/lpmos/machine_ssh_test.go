@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -231,5 +232,31 @@ func TestASignalEndsSSHAndRemovesItsFile(t *testing.T) {
 		if cmd.ProcessState.ExitCode() < 128 {
 			t.Errorf("%v: %v", sig, cmd.ProcessState)
 		}
+	}
+}
+
+// The fake lpmos lists 20 machines. The logins to the first 9 fail, and the others read all of their input, as ssh does.
+func TestTheManualsCommandReachesEveryMachineOfASelection(t *testing.T) {
+	t.Parallel()
+	testkit.Need(t, "bash", "xargs", "sed", "seq")
+	page, err := os.ReadFile("../../docs/first-boot.md")
+	mustWork(t, err)
+	line := regexp.MustCompile(`(?m)^lpmos machine list .*xargs.*$`).Find(page)
+	dir := t.TempDir()
+	const fake = `#!/bin/sh
+case $2$3 in
+list*) seq -f web-%g 20 ;;
+sshweb-?) exit 255 ;;
+*) cat >/dev/null; echo up ;;
+esac
+`
+	mustWork(t, os.WriteFile(filepath.Join(dir, "fake"), []byte(fake), 0o600))
+	// A file that this process has just written may be busy, so cp makes the executable.
+	cmd := exec.CommandContext(t.Context(), "bash", "-c", "cp fake lpmos; chmod +x lpmos; "+string(line))
+	cmd.Dir = dir
+	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
+	out, err := cmd.CombinedOutput()
+	if err == nil || strings.Count(string(out), ": up\n") != 11 || !strings.Contains(string(out), "web-20: up") {
+		t.Errorf("%s: got %v, want a failure and 11 named answers:\n%s", line, err, out)
 	}
 }
