@@ -156,8 +156,8 @@ func commandFor(a types.MachinesAction, m *fleet.Machine, by string) fleet.Body 
 // editAll applies one record to each machine.
 func (s *Server) editAll(ctx context.Context, a types.MachinesAction, machines []*fleet.Machine) (types.Outcomes, error) {
 	r := *a.Record
-	hasOneAddress := r.Address != nil && *r.Address != "" && !strings.Contains(*r.Address, "{")
-	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || hasOneAddress) {
+	isOneAddress := func(a *string) bool { return a != nil && *a != "" && !shared.HasPattern(a) }
+	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || isOneAddress(r.Address) || isOneAddress(r.Address6)) {
 		return types.Outcomes{}, fieldProblem("record", "names, MACs, serials and IP addresses must be unique; "+
 			"use an address pattern such as 10.0.7.{11..50}/24, or import a host list to set them on multiple machines")
 	}

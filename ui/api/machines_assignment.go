@@ -104,9 +104,9 @@ func (p *addressPattern) assign(rows []*assignmentRow, used *usedAddresses) erro
 		kept[addr] = true
 		p.give(row, addr, used)
 	}
-	free := slices.DeleteFunc(slices.Clone(p.order), func(addr netip.Addr) bool { return !used.isFree(addr) })
+	free := slices.DeleteFunc(slices.Clone(p.order), func(addr netip.Addr) bool { return !used.isFree(addr, p.field == "labels") })
 	if len(free) < len(waiting) {
-		return assignmentConflict("%s has too few free addresses (%d) for %s; widen the range",
+		return assignmentConflict("%s has too few free addresses (%d) for %s; widen the range or choose another",
 			p.text, len(free), plain.Count(len(waiting), "machine"))
 	}
 	for i, row := range waiting {
@@ -115,17 +115,20 @@ func (p *addressPattern) assign(rows []*assignmentRow, used *usedAddresses) erro
 	return nil
 }
 
-// addressToKeep returns the machine's value if it fits. Otherwise, an IPv4 address that fits and that only this machine
-// uses will do, such as its DHCP lease. It returns the zero Addr if there is none.
+// addressToKeep returns the machine's value if it fits. Otherwise, an address that fits and that only this machine uses
+// will do, such as its DHCP lease or a static address of its OS. It returns the zero Addr if there is none.
 func (p *addressPattern) addressToKeep(m *fleet.Machine, used *usedAddresses) netip.Addr {
 	if addr := fleet.HostAddress(p.valueOf(m)); p.values[addr] != "" {
 		return addr
 	}
-	if p.field != "address" {
-		return netip.Addr{}
+	recorded := m.RecordedAddresses()
+	isInOtherField := func(text string) bool { return slices.Contains(recorded, fleet.HostAddress(text)) }
+	own := slices.DeleteFunc(slices.Clone(used.static[m.ID]), isInOtherField)
+	if p.field == "address" {
+		own = slices.Concat([]string{used.current[m.ID]}, own, slices.Sorted(maps.Keys(m.Left)))
 	}
-	for _, text := range append([]string{used.current[m.ID]}, slices.Sorted(maps.Keys(m.Left))...) {
-		if addr := parsed(text); p.values[addr] != "" && used.by[addr] == m.ID {
+	for _, text := range own {
+		if addr := fleet.HostAddress(text); p.values[addr] != "" && used.by[addr] == m.ID {
 			return addr
 		}
 	}

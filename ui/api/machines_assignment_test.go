@@ -187,6 +187,17 @@ func TestPatternsSkipUsedAddresses(t *testing.T) {
 	}
 }
 
+func TestLabelPatternsSkipDHCPRanges(t *testing.T) {
+	t.Parallel()
+	r := newPatternRack(t, 1)
+	r.nodes = []api.NetworkNode{{ID: "n9", Serve: func(fleet.NetworkSettings) []api.NetworkService { return nil }}}
+	r.do(fleet.PutNode{Node: fleet.Node{ID: "n9", Name: "n9"}})
+	r.do(fleet.ClaimPool{NodeID: "n9", Network: "10.0.7.0/24", First: "10.0.7.4", Last: "10.0.7.19"})
+	r.set(200, `{"address":"10.0.7.{11..50}","labels":{"san":"10.0.7.{11..50}"}}`)
+	r.has("address", "10.0.7.11")
+	r.has("san", "10.0.7.20")
+}
+
 func TestPatternsSkipTheRequestsOwnAddresses(t *testing.T) {
 	t.Parallel()
 	r := newPatternRack(t, 2)
@@ -288,6 +299,11 @@ func TestPatternsThatCannotBeAppliedChangeNothing(t *testing.T) {
 		`{"labels":{"san":"10.0.30.{50..11}"}}`:                              400,
 		`{"labels":{"san":"10.0.{1..2}.{1..9}"}}`:                            400,
 		`{"labels":{"san":"10.0.30.{200..300}"}}`:                            400,
+		`{"labels":{"san":"10.0.300.{11..50}"}}`:                             400,
+		`{"labels":{"san":"10.0.30.{11..50}/244"}}`:                          400,
+		`{"address6":"2001:db8::5/{48..64}"}`:                                400,
+		`{"address6":"2001:db8::5"}`:                                         400,
+		`{"address":"10.0.7.{11..50}","address6":"2001:db8::5"}`:             400,
 	} {
 		r.set(status, record)
 	}
@@ -299,7 +315,7 @@ func TestPatternsThatCannotBeAppliedChangeNothing(t *testing.T) {
 func TestLabelsThatAreNoAddressPatternsStayText(t *testing.T) {
 	t.Parallel()
 	r := newPatternRack(t, 2)
-	for _, text := range []string{"{1..40}", "web-{01..40}", "{a}", "{", "10.0.7.{unit}", "see 10.0.7.{1..9}", "v1.{1..3}"} {
+	for _, text := range []string{"{1..40}", "web-{01..40}", "{a}", "{", "10.0.7.{unit}", "see 10.0.7.{1..9}", "v1.{1..3}", "10.0.7.{1..9}/x"} {
 		r.set(200, fmt.Sprintf(`{"labels":{"x":%q}}`, text))
 		r.has("x", text, text)
 	}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // addressPattern is a range of addresses for one field of the record, such as 10.0.7.{11..50}/24.
@@ -22,22 +22,17 @@ type addressPattern struct {
 	values map[netip.Addr]string
 }
 
-var rangeInBraces = lazyregexp.New(`\{[^{}]*\.\.[^{}]*\}`)
-
-// addressPatterns returns the patterns in an edit. A label has one only if it is an IP address with a range in it.
+// addressPatterns returns the patterns in an edit.
 func addressPatterns(e fleet.MachineEdit) (patterns []*addressPattern, _ error) {
-	if e.Address != nil && strings.Contains(*e.Address, "{") {
+	if shared.HasPattern(e.Address) {
 		patterns = append(patterns, &addressPattern{field: "address", text: *e.Address})
 	}
-	if e.Address6 != nil && strings.Contains(*e.Address6, "{") {
+	if shared.HasPattern(e.Address6) {
 		patterns = append(patterns, &addressPattern{field: "address6", text: *e.Address6})
 	}
 	for _, key := range slices.Sorted(maps.Keys(e.Labels)) {
-		text := strings.TrimSpace(e.Labels[key])
-		sample := rangeInBraces.ReplaceAllString(text, "1")
-		_, err := netip.ParsePrefix(sample)
-		if sample != text && (err == nil || parsed(sample).IsValid()) {
-			patterns = append(patterns, &addressPattern{field: "labels", label: key, text: text})
+		if shared.IsPatternLabel(e.Labels[key]) {
+			patterns = append(patterns, &addressPattern{field: "labels", label: key, text: e.Labels[key]})
 		}
 	}
 	for _, p := range patterns {
@@ -57,6 +52,9 @@ func (p *addressPattern) expand() (why string) {
 	}
 	if syntax.Counter != 1 || len(syntax.Parts) > 3 {
 		return "put one range between braces"
+	}
+	if strings.Contains(syntax.Parts[0], "/") {
+		return "put the range in the address, not in the prefix length"
 	}
 	p.values = map[netip.Addr]string{}
 	for i := syntax.From; i <= syntax.To; i++ {

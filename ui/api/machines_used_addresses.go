@@ -9,20 +9,23 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // usedAddresses is what the cluster knows about the addresses that a pattern has to skip.
 type usedAddresses struct {
-	by      map[netip.Addr]string // the ID of the machine that uses it, or "" for several machines or something else
-	current map[string]string     // each machine's current address, by ID
-	unknown []leaseRange          // DHCP blocks of nodes that do not respond
-	leases  Leases                // nil if this node has none
+	by       map[netip.Addr]string // the ID of the machine that uses it, or "" for several machines or something else
+	current  map[string]string     // each machine's current address, by ID
+	static   map[string][]string   // the static addresses of each machine's OS and open task, by ID
+	networks []string              // the served networks
+	ranges   []leaseRange          // their DHCP ranges
+	unknown  []leaseRange          // DHCP blocks of nodes that do not respond
 }
 
 // usedAddresses asks all nodes for their networks and leases. The edit's gateways and other addresses count as used.
 func (s *Server) usedAddresses(ctx context.Context, e fleet.MachineEdit) *usedAddresses {
-	u := &usedAddresses{by: map[netip.Addr]string{}, current: map[string]string{}, leases: s.cfg.Leases}
+	u := &usedAddresses{by: map[netip.Addr]string{}, current: map[string]string{}, static: map[string][]string{}}
 	u.add("", plain.JSON(e))
 	nodes := s.askNetworkNodes(ctx)
 	for _, lease := range nodes.leases { // with reservations
@@ -32,9 +35,10 @@ func (s *Server) usedAddresses(ctx context.Context, e fleet.MachineEdit) *usedAd
 		u.add("", plain.JSON(node.Addresses))
 	}
 	for _, entry := range s.allNetworks(nodes) {
-		u.addNetwork(entry.Network, entry.Values)
+		u.networks = append(u.networks, entry.Network)
+		u.addSettings(entry.Values)
 		for _, service := range nodes.services(entry) {
-			u.addNetwork(entry.Network, service.Values)
+			u.addSettings(service.Values)
 		}
 	}
 	now := s.cfg.Now()
@@ -49,6 +53,9 @@ func (s *Server) usedAddresses(ctx context.Context, e fleet.MachineEdit) *usedAd
 			u.add("", plain.JSON(preset.Network)) // gateways, routes and DNS servers
 		}
 		for _, pool := range st.Pools() {
+			if !pool.Retired && !fleet.DHCPStopped(st, pool.First) {
+				u.ranges = append(u.ranges, leaseRangeOf(pool.First+"-"+pool.Last))
+			}
 			for _, block := range pool.Blocks {
 				if slices.ContainsFunc(nodes.unreachable, func(n unreachableNode) bool { return n.ID == block.Owner }) {
 					u.unknown = append(u.unknown, leaseRangeOf(block.First+"-"+block.Last))
@@ -66,6 +73,15 @@ func (u *usedAddresses) addMachine(st *fleet.State, m *fleet.Machine, now time.T
 	}
 	u.current[m.ID] = view.CurrentAddress(m, install, fleet.DHCPStopped(st, m.IP()))
 	u.add(m.ID, u.current[m.ID], m.Address, m.Address6, plain.JSON([]any{m.Labels, m.WaitingAddresses}))
+	// An OS keeps the addresses of its plan, whatever the record says now.
+	for _, t := range []*fleet.Task{install, st.OpenTask(m)} {
+		if t != nil && t.Plan != nil {
+			planned := planner.AddressingIn(t.Plan.FirstBoot.NetworkConfig)
+			u.static[m.ID] = append(u.static[m.ID], planned.Addresses...)
+			u.add(m.ID, planned.Addresses...)
+			u.add("", slices.Concat(planned.Gateways, planned.DNS)...)
+		}
+	}
 	for ip := range m.Left {
 		if st.FormerUser(ip, now) != nil { // its lease may not have expired
 			u.add(m.ID, ip)
@@ -77,17 +93,12 @@ func (u *usedAddresses) addMachine(st *fleet.State, m *fleet.Machine, now time.T
 	}
 }
 
-// addNetwork adds a served network's first and last address, and the routers and servers in its settings.
-func (u *usedAddresses) addNetwork(network string, values map[string]string) {
+// addSettings adds the routers and servers in a network's settings.
+func (u *usedAddresses) addSettings(values map[string]string) {
 	for key, value := range values {
 		if key != "range" {
 			u.add("", value)
 		}
-	}
-	if subnet := storedSubnet(network); subnet.Addr().Is4() && subnet.Bits() < 31 {
-		last := addressNumber(subnet.Addr()) + 1<<(32-subnet.Bits()) - 1
-		u.by[subnet.Addr()] = ""
-		u.by[netip.AddrFrom4([4]byte{byte(last >> 24), byte(last >> 16), byte(last >> 8), byte(last)})] = ""
 	}
 }
 
@@ -107,10 +118,18 @@ func (u *usedAddresses) add(machineID string, texts ...string) {
 	}
 }
 
-func (u *usedAddresses) isFree(addr netip.Addr) bool {
+// isFree reports whether a machine can get an address. One in a label is not reserved, so it has to be outside the
+// DHCP ranges, or a node would lease it to somebody else later.
+func (u *usedAddresses) isFree(addr netip.Addr, forLabel bool) bool {
 	_, isUsed := u.by[addr]
-	if isUsed || slices.ContainsFunc(u.unknown, func(r leaseRange) bool { return r.contains(addr) }) {
+	if isUsed || !addr.Is4() {
+		return !isUsed
+	}
+	contains := func(r leaseRange) bool { return r.contains(addr) }
+	if slices.ContainsFunc(u.unknown, contains) || (forLabel && slices.ContainsFunc(u.ranges, contains)) {
 		return false
 	}
-	return u.leases == nil || !addr.Is4() || u.leases.Objection(addr, nil, nil, nil) == ""
+	return !slices.ContainsFunc(u.networks, func(network string) bool {
+		return storedSubnet(network).Contains(addr) && plain.IsNetworkEnd(network, addr)
+	})
 }

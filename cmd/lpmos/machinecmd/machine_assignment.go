@@ -2,42 +2,36 @@ package machinecmd
 
 import (
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// previewEdit shows what an edit would change.
-func previewEdit(n *cli.Node, cmd *cobra.Command, c *client.Client, edit types.MachinesAction) error {
-	edit.DryRun = true
-	err := confirm.ActOnMachines(n, cmd, c, edit)
-	if err == nil && !n.JSON {
-		cli.Row(cmd.ErrOrStderr(), "dry run: nothing was saved")
-	}
-	return err
-}
-
-// applyEdit sends an edit. If the node finds that a pattern would replace addresses, it shows the assignment and asks.
+// applyEdit sends an edit. With address patterns, it first gets the assignment, and asks if that replaces addresses.
 func applyEdit(n *cli.Node, cmd *cobra.Command, c *client.Client, edit types.MachinesAction, yes bool) error {
-	err := confirm.ActOnMachines(n, cmd, c, edit)
-	refusal, isRefusal := errors.AsType[*client.Error](err)
-	if !isRefusal || refusal.Kind != types.ErrorReplacesAddresses {
-		return err
-	}
-	plan, err := c.PlanAction(cmd.Context(), edit)
-	if err != nil {
-		return err
-	}
-	if !yes {
-		if err := confirmAssignment(cmd, plan.Machines); err != nil {
+	r := edit.Record
+	hasLabelPattern := slices.ContainsFunc(slices.Collect(maps.Values(r.Labels)), shared.IsPatternLabel)
+	if hasLabelPattern || shared.HasPattern(r.Address) || shared.HasPattern(r.Address6) {
+		edit.Assignment = "preview" // a node that would store a pattern as text rejects this field
+		plan, err := c.PlanAction(cmd.Context(), edit)
+		if err != nil {
 			return err
 		}
+		replaces := slices.ContainsFunc(plan.Machines, func(o types.Outcome) bool { return len(o.Replaces) > 0 })
+		if replaces && !yes {
+			if err := confirmAssignment(cmd, plan.Machines); err != nil {
+				return err
+			}
+		}
+		edit.Assignment = plan.Assignment
 	}
-	edit.Assignment = plan.Assignment
 	return confirm.ActOnMachines(n, cmd, c, edit)
 }
 

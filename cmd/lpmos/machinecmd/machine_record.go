@@ -175,9 +175,13 @@ func editMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, names []str
 	if err != nil {
 		return err
 	}
-	edit := types.MachinesAction{Selection: sel, Action: "edit", Record: &rec}
+	edit := types.MachinesAction{Selection: sel, Action: "edit", Record: &rec, DryRun: flags.dryRun}
 	if flags.dryRun {
-		return previewEdit(n, cmd, c, edit)
+		err := confirm.ActOnMachines(n, cmd, c, edit)
+		if err == nil && !n.JSON {
+			cli.Row(cmd.ErrOrStderr(), "dry run: nothing was saved")
+		}
+		return err
 	}
 	if rec.OutOfService != nil && *rec.OutOfService == "" {
 		if err := confirmInService(cmd, c, sel); err != nil {
