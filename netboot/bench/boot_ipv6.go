@@ -67,7 +67,7 @@ func writeGRUB(files string) error {
 		return fmt.Errorf("decompress GRUB: %w", err)
 	}
 	config := fmt.Sprintf("linux /vmlinuz %s lpmos.address6=%s/64\ninitrd /initrd\nboot\n", agentArgs(bootHost6), bootMachine6)
-	configDir := filepath.Join(files, "grub", "x86_64-efi") // the first place where GRUB looks
+	configDir := filepath.Join(files, "grub") // where Debian's netboot GRUB looks
 	return errors.Join(
 		os.WriteFile(filepath.Join(files, "grubx64.efi"), grub, 0o644),
 		os.MkdirAll(configDir, 0o755),
