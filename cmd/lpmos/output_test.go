@@ -61,7 +61,7 @@ func TestQuietPrintsOnlyNamesThatLeadBack(t *testing.T) {
 	t.Parallel()
 	all := []types.Machine{{ID: "m-1", Name: "web"}, {ID: "m-2", Name: "To be filled"}, {ID: "m-3", Name: "52-54-00-00-00-01"},
 		{ID: "m-4", Name: "-rf"}, {ID: "m-5", Name: "db"}, {ID: "m-6", Name: "DB"}}
-	if got, want := machinecmd.MachineHandles(all[:5], all), []string{"web", "m-2", "m-3", "m-4", "m-5"}; !slices.Equal(got, want) {
+	if got, want := machinecmd.MachineHandles(all[:5], []string{"db"}), []string{"web", "m-2", "m-3", "m-4", "m-5"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

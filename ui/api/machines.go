@@ -38,6 +38,7 @@ func (s *Server) machineRoutes() {
 	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "Get a machine with its hardware and boot events", s.getMachineWithCheckup)
 	route(s, http.MethodPut, "/machines/{id}", 200, auth.Operator, "Declare a machine or update its record", s.putMachine)
 	route(s, http.MethodPost, "/machines/actions", 200, auth.Holder, "Run an action on multiple machines", s.actOnMachines)
+	route(s, http.MethodPost, "/machines/lookup", 200, auth.Viewer, "Find the machines for many names, ranges and ID prefixes", s.lookUpMachines)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
 	route(s, http.MethodPost, "/machines/{id}/replace", 200, auth.Operator, "Replace a dead machine with a spare", s.replaceMachine)
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)

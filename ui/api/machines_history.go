@@ -34,7 +34,7 @@ func (s *Server) findDisk(_ context.Context, in *findDiskIn) (*struct{ Body type
 // since still reports a disk that was moved, so the latest report comes first.
 func staysOf(word string, machines []*fleet.Machine) []types.DiskStay {
 	isMeant := func(id wire.DiskID) bool {
-		return word != "" && strings.EqualFold(id.Serial, word) || wwn.Same(id.WWN, word)
+		return (word != "" && strings.EqualFold(id.String(), word)) || wwn.Same(id.WWN, word)
 	}
 	present, gone := []types.DiskStay{}, []types.DiskStay{}
 	for _, m := range machines {

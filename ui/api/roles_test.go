@@ -14,6 +14,7 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"GET /machines/export":            200,
 		"PUT /machines/m-01":              403,
 		"POST /machines/actions":          403,
+		"POST /machines/lookup":           200,
 		"POST /machines/import":           403,
 		"POST /machines/x/power":          403,
 		"POST /machines/x/medium":         403,

@@ -77,6 +77,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/machines":                "GET HEAD",
 		"/api/v1/machines/m-99":           "GET HEAD PUT DELETE",
 		"/api/v1/machines/actions":        "POST GET HEAD PUT DELETE", // a machine may have this name
+		"/api/v1/machines/lookup":         "POST GET HEAD PUT DELETE",
 		"/api/v1/machines/import":         "POST GET HEAD PUT DELETE",
 		"/api/v1/known-hosts":             "GET HEAD",
 		"/api/v1/images/none/fits":        "GET HEAD",

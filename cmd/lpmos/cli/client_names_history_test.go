@@ -42,6 +42,7 @@ func TestFindingATaskDoesNotFetchTheHistory(t *testing.T) {
 		sent.Add(int64(len(page.Tasks)))
 		_ = json.NewEncoder(w).Encode(page)
 	})
+	mux.HandleFunc("/api/v1/machines/lookup", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusMethodNotAllowed) })
 	node := httptest.NewServer(mux)
 	t.Cleanup(node.Close)
 	c, err := client.New(node.URL, nil)

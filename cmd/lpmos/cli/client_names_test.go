@@ -28,6 +28,10 @@ func listingNode(t *testing.T) *client.Client {
 		"/api/v1/batches": map[string]any{"batches": []types.Batch{{ID: "b-01kd3v7q8waaaaaaaaaaaaaaaa"}, {ID: "b-01kd3v7q9xaaaaaaaaaaaaaaaa"}}},
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost { // like a 0.9 node, it has no lookup route
+			w.WriteHeader(http.StatusMethodNotAllowed)
+			return
+		}
 		if lists[r.URL.Path] == nil {
 			http.NotFound(w, r)
 			return

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // FlagError explains a flag that could not be parsed.
@@ -79,7 +80,7 @@ func flagHint(cmd *cobra.Command, typed string) string {
 	}
 	var similar []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && len(name) >= 3 && (strings.HasPrefix(f.Name, name) || oneTypo(name, f.Name)) {
+		if !f.Hidden && len(name) >= 3 && (strings.HasPrefix(f.Name, name) || shared.OneTypo(name, f.Name)) {
 			similar = append(similar, "--"+f.Name)
 		}
 	})

@@ -17,6 +17,10 @@ import (
 func TestMachinesAreFoundAtANodeThatOnlyLooksUpIDs(t *testing.T) {
 	t.Parallel()
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusMethodNotAllowed)
+			return
+		}
 		if r.URL.RequestURI() != "/api/v1/machines?limit=1000" {
 			http.NotFound(w, r)
 			return

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api/shared"
 )
 
 // firstWords are commands that people know from other programs, with what does that job here.
@@ -88,7 +90,7 @@ func suggest(group *cobra.Command, word string) string {
 				below = append(below, sub.CommandPath())
 			}
 		}
-		if len(word) >= 3 && strings.HasPrefix(name, word) || len(name) >= 4 && (strings.HasPrefix(word, name) || oneTypo(word, name)) {
+		if len(word) >= 3 && strings.HasPrefix(name, word) || len(name) >= 4 && (strings.HasPrefix(word, name) || shared.OneTypo(word, name)) {
 			similar = append(similar, cmd.CommandPath())
 		}
 	}
@@ -101,17 +103,6 @@ func suggest(group *cobra.Command, word string) string {
 		return "to list all commands, run lpmos help --all"
 	}
 	return "to list the commands, run " + group.CommandPath() + " --help"
-}
-
-// oneTypo reports whether the words differ by one wrong, missing or extra letter, or two swapped ones.
-func oneTypo(a, b string) bool {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && b == a[1:]+a[:1]
 }
 
 // Alternatives reads "a, b or c".

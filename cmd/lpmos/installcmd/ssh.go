@@ -166,33 +166,22 @@ func (t *takeover) hostsFor(ctx context.Context, pattern string, names []string,
 	return hosts, err
 }
 
-func (t *takeover) machinesFor(ctx context.Context, names []string, filter string) (machines []types.Machine, err error) {
-	selection, err := cli.NamedOrSelected(ctx, t.client, names, filter)
+func (t *takeover) machinesFor(ctx context.Context, names []string, filter string) ([]types.Machine, error) {
+	machines, err := confirm.NamedOrMatching(t.cmd, t.client, names, filter)
 	if err != nil {
 		return nil, err
 	}
-	if filter != "" {
-		matches, err := t.client.SelectMachines(ctx, filter)
-		if err == nil && len(matches) == 0 {
-			err = confirm.NoMatch(ctx, t.client, filter)
-		}
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range matches {
-			selection.Machines = append(selection.Machines, m.ID)
+	var group errgroup.Group
+	group.SetLimit(hostsAtOnce)
+	for i, m := range machines {
+		if m.Installed != nil { // a list leaves out the login
+			group.Go(func() (err error) {
+				machines[i], err = t.client.Machine(ctx, m.ID)
+				return err
+			})
 		}
 	}
-	for _, name := range selection.Machines {
-		m, err := t.client.Machine(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(machines, func(other types.Machine) bool { return other.ID == m.ID }) {
-			machines = append(machines, m)
-		}
-	}
-	return machines, nil
+	return machines, group.Wait()
 }
 
 // survey has the node record every host, and returns the machines of those that can be taken over.

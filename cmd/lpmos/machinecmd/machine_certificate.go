@@ -19,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/certificate"
 	"github.com/lpmos/lpmos/ui/namerange"
@@ -104,7 +105,7 @@ func findCertificates(ctx context.Context, c *client.Client, word string) (types
 		return list, err
 	}
 	complete := cli.WholeMachineID
-	if cli.IsIDPrefix(word, cli.BatchIDs) {
+	if shared.IsIDPrefix(word, cli.BatchIDs) {
 		complete = cli.WholeBatchID
 	}
 	id, err := complete(ctx, c, word)

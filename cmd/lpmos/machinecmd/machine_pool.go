@@ -34,19 +34,9 @@ func confirmInService(cmd *cobra.Command, c *client.Client, sel types.Selection)
 	if !confirm.IsInteractive(cmd) && !cmd.Flags().Changed("confirm") {
 		return nil
 	}
-	var all []types.Machine
-	if sel.Select != "" {
-		all, err = confirm.Matching(cmd, c, sel.Select)
-	}
+	all, err := confirm.NamedOrMatching(cmd, c, sel.Machines, sel.Select)
 	if err != nil {
 		return err
-	}
-	for _, name := range sel.Machines {
-		m, err := c.Machine(cmd.Context(), name)
-		if err != nil {
-			return err
-		}
-		all = append(all, m)
 	}
 	isUnaffected := func(m types.Machine) bool { return m.OutOfService == "" || m.Pool.Held() != nil }
 	return confirm.PendingErases(cmd, slices.DeleteFunc(all, isUnaffected)...)

@@ -58,6 +58,6 @@ func isID(cmd *cobra.Command, c *client.Client, word, kind string) bool {
 	if !strings.HasPrefix(strings.ToLower(word), kind) {
 		return false
 	}
-	_, err := c.Machine(cmd.Context(), word) // cli.MachineID would go on to search the whole fleet
+	_, err := c.Machine(cmd.Context(), word)
 	return client.StatusOf(err) == http.StatusNotFound
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,22 +18,10 @@ import (
 )
 
 // members returns the machines that are named or selected, which all have to be in a pool.
-func members(cmd *cobra.Command, c *client.Client, names []string, filter string) (all []types.Machine, _ error) {
-	chosen, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
-	if err == nil && filter != "" {
-		all, err = confirm.Matching(cmd, c, filter)
-	}
+func members(cmd *cobra.Command, c *client.Client, names []string, filter string) ([]types.Machine, error) {
+	all, err := confirm.NamedOrMatching(cmd, c, names, filter)
 	if err != nil {
 		return nil, err
-	}
-	for _, name := range chosen.Machines {
-		m, err := c.Machine(cmd.Context(), name)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.ContainsFunc(all, func(other types.Machine) bool { return other.ID == m.ID }) {
-			all = append(all, m)
-		}
 	}
 	for _, m := range all {
 		if m.Pool == nil {

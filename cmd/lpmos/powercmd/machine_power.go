@@ -2,6 +2,7 @@ package powercmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,9 +10,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
@@ -273,30 +276,14 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
 // refusal does not stop the others.
 func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, isAnswered func(types.Power) bool, start func(id string) error) (err error) {
-	results := make([]powerResult, len(all))
-	for i, m := range all {
-		r := powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
-		switch err := start(m.ID); {
-		case err == nil:
-			r.Doing = "requested"
-		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}, client.StatusOf(err)):
-			r.Problem = err.Error()
-		default:
-			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, plain.Count(len(all), "machine"), err)
-		}
-		results[i] = r
+	results, err := startEach(cmd.Context(), all, start)
+	if err == nil && wait {
+		err = awaitEach(cmd, c, results, isAnswered)
 	}
-	var failures []powerResult
-	for i, r := range results {
-		if wait && r.Doing != "" {
-			if results[i], err = awaitPowerUntil(cmd, c, r.MachineID, isAnswered); err != nil {
-				return err
-			}
-		}
-		if results[i].err() != nil {
-			failures = append(failures, results[i])
-		}
+	if err != nil {
+		return err
 	}
+	failures := slices.DeleteFunc(slices.Clone(results), func(r powerResult) bool { return r.err() == nil })
 	err = n.Print(cmd.OutOrStdout(), results, func(w io.Writer) {
 		for _, r := range results {
 			if r.err() == nil {
@@ -311,6 +298,68 @@ func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Ma
 		err = fmt.Errorf("failed for %d of %s", len(failures), plain.Count(len(all), "machine"))
 	}
 	return err
+}
+
+// startsAtOnce is how many requests are in flight, so that a rack does not wait one round trip per machine.
+const startsAtOnce = 16
+
+// startEach sends no further request after an error that is not one machine's refusal.
+func startEach(ctx context.Context, all []types.Machine, start func(id string) error) ([]powerResult, error) {
+	refusals := []int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}
+	results := make([]powerResult, len(all))
+	var done atomic.Int64
+	group, stopped := errgroup.WithContext(ctx)
+	group.SetLimit(startsAtOnce)
+	for i, m := range all {
+		results[i] = powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
+		group.Go(func() error {
+			if stopped.Err() != nil {
+				return stopped.Err()
+			}
+			switch err := start(m.ID); {
+			case err == nil:
+				results[i].Doing = "requested"
+			case slices.Contains(refusals, client.StatusOf(err)):
+				results[i].Problem = err.Error()
+			default:
+				return fmt.Errorf("%s: %w", m.Name, err)
+			}
+			done.Add(1)
+			return nil
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, fmt.Errorf("stopped after %d of %s: %w", done.Load(), plain.Count(len(all), "machine"), err)
+	}
+	return results, nil
+}
+
+// awaitEach polls only the last machine, which usually finishes last, and then reads all the others at once.
+func awaitEach(cmd *cobra.Command, c *client.Client, results []powerResult, isAnswered func(types.Power) bool) error {
+	var pending []string
+	places := map[string]int{}
+	for i, r := range results {
+		places[r.MachineID] = i
+		if r.Doing != "" {
+			pending = append(pending, r.MachineID)
+		}
+	}
+	for len(pending) > 0 {
+		last, err := awaitPowerUntil(cmd, c, pending[len(pending)-1], isAnswered)
+		if err != nil {
+			return err
+		}
+		results[places[last.MachineID]] = last
+		others, err := cli.NamedMachines(cmd.Context(), c, pending[:len(pending)-1])
+		if err != nil {
+			return err
+		}
+		for _, m := range others {
+			results[places[m.ID]] = powerResult{m.ID, m.Name, m.Power}
+		}
+		pending = cli.MachineIDsOf(slices.DeleteFunc(others, func(m types.Machine) bool { return isAnswered(m.Power) }))
+	}
+	return nil
 }
 
 // awaitPower waits until a machine's request is over, and shows its steps on a terminal.

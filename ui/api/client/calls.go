@@ -106,6 +106,11 @@ func (c *Client) SelectMachines(ctx context.Context, filter string) ([]types.Mac
 	}
 }
 
+// LookUpMachines finds the machines for many names, ranges and ID prefixes.
+func (c *Client) LookUpMachines(ctx context.Context, lookup types.MachineLookup) (types.MachineMatches, error) {
+	return call[types.MachineMatches](ctx, c, http.MethodPost, "machines/lookup", nil, lookup)
+}
+
 // WhyNoMachine says why a filter matches no machine. It is empty if one does.
 func (c *Client) WhyNoMachine(ctx context.Context, filter string) (string, error) {
 	page, err := call[types.MachineList](ctx, c, http.MethodGet, "machines", nonEmpty(map[string]string{"limit": "1", "select": filter}), nil)
