@@ -13,6 +13,7 @@ import (
 // with those settings, and the rest with each machine.
 func showAddressing(v *types.Review, d *batchDraft) {
 	shared := map[string][]string{} // by the hash of the settings
+	someUseIPv4 := map[string]bool{}
 	parts, keeps := make([][]string, len(d.rows)), make([]bool, len(d.rows))
 	for i, row := range d.rows {
 		hash := v.Machines[i].SettingsHash
@@ -24,6 +25,7 @@ func showAddressing(v *types.Review, d *batchDraft) {
 		if keeps[i] {
 			continue
 		}
+		someUseIPv4[hash] = someUseIPv4[hash] || !view.IsIPv6Only(row.addressing)
 		common, seen := shared[hash]
 		if !seen {
 			common = slices.Clone(parts[i])
@@ -45,7 +47,8 @@ func showAddressing(v *types.Review, d *batchDraft) {
 	for i := range v.Settings {
 		set := &v.Settings[i]
 		common, someUseThem := shared[set.Hash]
-		set.NetworkText = view.ResolvedNetworkText(fleet.Settings{Network: set.Network, NetworkConfig: set.NetworkConfig}, common)
+		settings := fleet.Settings{Network: set.Network, NetworkConfig: set.NetworkConfig}
+		set.NetworkText = view.ResolvedNetworkText(settings, common, !someUseIPv4[set.Hash])
 		switch {
 		case !someUseThem:
 			set.NetworkText = "current settings are kept, as listed for each machine"

@@ -61,7 +61,7 @@ func TestAnInstallWithoutIPv4IsListedAtTheAgentsAddress(t *testing.T) {
 	}
 
 	r.propose(reportOverIPv6(attachedIPv6, "second"))
-	r.create(r.tick(r.ask("POST /batches/plan", `{"machines":["m0"]}`, 200, "keeps the address")))
+	r.create(r.tick(r.ask("POST /batches/plan", `{"machines":["m0"]}`, 200, "keeps the address", `"network_text":"no IPv4, IP `)))
 	expect(r.finishInstall("second", "2001:db8:1::7e39"), attachedIPv6) // a temporary address from SLAAC
 
 	// The machine has moved to another network.

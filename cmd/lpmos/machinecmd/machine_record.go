@@ -200,7 +200,8 @@ func showRecord(w io.Writer, r types.Machine) {
 	}
 	isListed := slices.Contains(slices.Collect(maps.Values(r.Addresses)), r.CurrentAddress)
 	hasMoved := r.Installed != nil && r.Installed.Address != "" && !isListed
-	if (r.Address != "" || hasMoved) && r.CurrentAddress != r.IP() {
+	isIPv6 := strings.Contains(r.CurrentAddress, ":") // which no lease lists
+	if (r.Address != "" || hasMoved || isIPv6) && r.CurrentAddress != r.IP() {
 		cli.OptionalRows(w, "current address", r.CurrentAddress)
 	}
 	cli.OptionalRows(w, "gateway", r.Gateway)

@@ -46,7 +46,7 @@ func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.
 	switch {
 	case m == nil: // no record can override the settings yet
 	case !KeepsNetwork(m, sp.Settings):
-		v.NetworkText = ResolvedNetworkText(sp.Settings, AddressingParts(a))
+		v.NetworkText = ResolvedNetworkText(sp.Settings, AddressingParts(a), IsIPv6Only(a))
 	case sp.Network == nil && m.Inventory.HostNetwork() == nil:
 		v.NetworkText = withParts("same as now: "+m.Inventory.Uplink.String(), AddressingParts(planner.Addressing{DNS: a.DNS}))
 	default:

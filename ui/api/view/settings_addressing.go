@@ -46,9 +46,15 @@ func AddressingParts(a planner.Addressing) (parts []string) {
 	return append(parts, a.Unstated...)
 }
 
+// IsIPv6Only reports whether an OS has static IPv6 addresses, and no IPv4.
+func IsIPv6Only(a planner.Addressing) bool {
+	isIPv4 := func(address string) bool { return !strings.Contains(address, ":") }
+	return !a.DHCP && len(a.Addresses) > 0 && !slices.ContainsFunc(a.Addresses, isIPv4)
+}
+
 // ResolvedNetworkText is NetworkText with AddressingParts in place of the settings' own values.
-func ResolvedNetworkText(s fleet.Settings, parts []string) string {
-	lines := networkLines(s.Network, false)
+func ResolvedNetworkText(s fleet.Settings, parts []string, ipv6Only bool) string {
+	lines := networkLines(s.Network, false, ipv6Only)
 	if s.NetworkConfig != "" {
 		lines = []string{NetworkText(s)}
 	}
@@ -83,8 +89,9 @@ func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
 		return nil
 	}
 	plan := InstallPlan(st, m)
-	parts := AddressingParts(Addressing(st, m, sp, plan))
-	text := ResolvedNetworkText(sp.Settings, parts)
+	a := Addressing(st, m, sp, plan)
+	parts := AddressingParts(a)
+	text := ResolvedNetworkText(sp.Settings, parts, IsIPv6Only(a))
 	switch {
 	case plan == nil && len(parts) > 0:
 		text += " (going by the current machine record, because the install task was deleted)"

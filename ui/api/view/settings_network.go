@@ -46,14 +46,17 @@ func NetworkText(s fleet.Settings) string {
 }
 
 // NetworkLines describes each network of a form, which may be nil.
-func NetworkLines(form *fleet.NetworkForm) []string { return networkLines(form, true) }
+func NetworkLines(form *fleet.NetworkForm) []string { return networkLines(form, true, false) }
 
-// networkLines has prefix lengths, gateways and DNS servers only if withValues is set.
-func networkLines(form *fleet.NetworkForm, withValues bool) (lines []string) {
+// networkLines has prefix lengths, gateways and DNS servers only if withValues is set. With ipv6Only, the plan has
+// put the agent's IPv6 address in the place of DHCP.
+func networkLines(form *fleet.NetworkForm, withValues, ipv6Only bool) (lines []string) {
 	form = cmp.Or(form, &fleet.NetworkForm{})
 	for place, n := range form.Networks() {
 		var text string
 		switch {
+		case n.DHCP && ipv6Only:
+			text = "no IPv4"
 		case n.DHCP:
 			text = "DHCP"
 		case n.IPv6 != nil && !n.IsStatic(place):
