@@ -308,12 +308,20 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (
 	req.Settings.Image = cmd.Flag("image").Value.String() // their own may be gone
 	req.Settings.Profile = cmd.Flag("profile").Value.String()
 	review, err := c.PlanBatch(cmd.Context(), req)
-	if err != nil || len(review.Settings) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	errDiffer := &cli.UsageError{Err: errors.New("network flags cannot be applied to machines with different network settings; reinstall them separately")}
+	if len(review.Settings) == 0 { // the flags may be the fix, for example for a saved NIC that the machine lacks
+		own, err := c.OwnSettings(cmd.Context(), req.Selection)
+		if slices.Contains(own.Differing, "network") {
+			return nil, errDiffer
+		}
+		return own.Settings.Network.WithoutParts(req.Without), err
 	}
 	for _, s := range review.Settings {
 		if !reflect.DeepEqual(s.Network, review.Settings[0].Network) {
-			return nil, &cli.UsageError{Err: errors.New("network flags cannot be applied to machines with different network settings; reinstall them separately")}
+			return nil, errDiffer
 		}
 	}
 	return review.Settings[0].Network, nil
