@@ -117,3 +117,32 @@ func TestTheLeaseOfAReplacedMachineDoesNotBlockItsSpare(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacedMachineCannotRenewTheAddressOfItsSpare(t *testing.T) {
+	t.Parallel()
+	const address = "10.77.0.100"
+	s := newSetup(t, ModeDHCP)
+	selecting := map[uint8][]byte{54: ip4("10.77.0.1"), 50: ip4(address)}
+	gets := func(p packet) bool {
+		reply, _ := s.ask(t, p)
+		return reply != nil && reply.YourIPAddr.String() == address
+	}
+	if !gets(packet{kind: reqst, mac: macA, opts: selecting}) {
+		t.Fatal("the old machine got no lease")
+	}
+	s.fleet.keeps(macB, netip.MustParseAddr(address))
+	s.withRecords(t, nil, map[string]Record{macB: {Replaced: []string{macA}}})
+	if !gets(packet{kind: reqst, mac: macB, opts: selecting}) {
+		t.Error("the spare did not get the address")
+	}
+	for name, p := range map[string]packet{
+		"discover":  {kind: discover, mac: macA, opts: map[uint8][]byte{50: ip4(address)}},
+		"selecting": {kind: reqst, mac: macA, opts: selecting},
+		"reboot":    {kind: reqst, mac: macA, opts: map[uint8][]byte{50: ip4(address)}},
+		"renewal":   {kind: reqst, mac: macA, ciaddr: address, unicast: true},
+	} {
+		if gets(p) {
+			t.Errorf("%s: the old machine got the spare's address", name)
+		}
+	}
+}

@@ -12,15 +12,14 @@ import (
 // The result is the spare's *Machine.
 type ReplaceMachine struct {
 	MachineID, SpareID string
-	// NICPositions has the position of each of the dead machine's NICs by MAC, as the planner counts them.
-	NICPositions map[string]int `json:",omitempty"`
-	Hash         string         // of the Replacement that was confirmed
+	Hash               string // of the Replacement that was confirmed
 }
 
 // Replaced identifies the machine whose role a spare has taken over.
 type Replaced struct {
 	MachineID string `json:"machine_id"`
-	// Each node has its own table of short leases, and ignores those of these MACs on Address.
+	// Each node has its own table of short leases, and ignores those of these MACs on Address. If that machine was
+	// itself a spare that had not been installed, they include the MACs of the machine before it.
 	MACs    []string `json:"macs,omitempty"`
 	Address string   `json:"address,omitempty"`
 }
@@ -29,7 +28,6 @@ type Replaced struct {
 type Replacement struct {
 	Old, Spare, After *Machine
 	Changes           []string // of the spare's record
-	Omissions         []Omission
 	// Served says that LPMOS leases the old machine its address.
 	Served bool
 	Hash   string
@@ -47,8 +45,11 @@ func (s *State) PlanReplacement(b ReplaceMachine) (*Replacement, error) {
 		return nil, refuse(NotFound, "machine %s not found", b.SpareID)
 	case old == spare:
 		return nil, invalid("spare", "machine %s cannot replace itself; specify a spare", old.Name)
-	case spare.hasOSFromLPMOS():
+	case spare.hasOSFromLPMOS(), spare.KeptSpec != nil: // only KeptSpec remains of an installer whose OS never reported
 		return nil, refuse(Conflict, "machine %s is installed, so it is not a spare; to reuse it, first run lpmos erase %[1]s", spare.Name)
+	case spare.IsAdopted():
+		return nil, refuse(Conflict, "machine %s is an adopted server, so it may be in use; if it is a spare, "+
+			"first run lpmos machine set %[1]s --boots-by network", spare.Name)
 	case spare.NextBoot != nil:
 		return nil, refuse(Conflict, "machine %s has a pending boot of profile %s; cancel it first", spare.Name, spare.NextBoot.Profile)
 	}
@@ -62,18 +63,24 @@ func (s *State) PlanReplacement(b ReplaceMachine) (*Replacement, error) {
 		address = old.Address
 		r.Served = r.Served && old.AddressOf(old.AddressCard()) == old.IP()
 	}
-	if err := cmp.Or(s.checkReservations(old, spare, address), r.takeRecord(address)); err != nil {
+	if err := r.After.takeRecord(old, address); err != nil {
 		return nil, err
 	}
 	s.followRegion(r.After)
+	if address != "" && r.After.RegionID != old.RegionID {
+		return nil, refuse(Conflict, "machine %s is in region %s, so it cannot use IP address %s from region %s; choose another spare, "+
+			"or if it has been moved, run lpmos machine set %[1]s --region %[4]s", spare.Name, r.After.RegionID, address, old.RegionID)
+	}
 	r.After.Replaced = &Replaced{MachineID: old.ID, MACs: old.IDs.MACs, Address: Record{Address: address}.IP()}
-	r.After.Inherited = s.inheritFrom(old, b.NICPositions)
-	r.Omissions = append(r.Omissions, r.After.Inherited.Omissions...)
+	if old.Inherited != nil {
+		r.After.Replaced.MACs = slices.Concat(old.IDs.MACs, old.Replaced.MACs)
+	}
+	r.After.Inherited = s.inheritFrom(old)
 	r.changes = recordChanges(spare, r.After)
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))
 	}
-	r.Hash = VersionOf(&[]any{spare.ID, r.changes, r.Omissions, r.After.Replaced, r.After.Inherited})
+	r.Hash = VersionOf(&[]any{spare.ID, r.changes, r.After.Replaced, r.After.Inherited})
 	return r, nil
 }
 
@@ -90,6 +97,13 @@ func (s *State) checkSwappable(m *Machine) error {
 	case m.BMCJob.IsOpen():
 		return refuse(Conflict, "machine %s has an open BMC job; wait for it, or run lpmos machine cancel-job %[1]s", m.Name)
 	}
+	for _, mac := range slices.Sorted(maps.Keys(m.Reserved)) {
+		node := m.Reserved[mac].NodeID
+		if s.nodes[node] != nil { // its configuration overrides the records, so it would undo the move
+			return refuse(Conflict, "the configuration of node %s has a reservation for NIC %s of machine %s; remove it first, "+
+				"and set the address with lpmos machine set instead", s.nodeName(node), mac, m.Name)
+		}
+	}
 	return nil
 }
 
@@ -101,21 +115,6 @@ func (s *State) leasedAddress(m *Machine) string {
 		return ""
 	}
 	return ip
-}
-
-// checkReservations refuses what a node's configuration would undo, because its reservations override the records.
-func (s *State) checkReservations(old, spare *Machine, address string) error {
-	for _, m := range []*Machine{old, spare} {
-		for _, mac := range slices.Sorted(maps.Keys(m.Reserved)) {
-			reserved := m.Reserved[mac]
-			isOtherAddress := address != "" && reserved.Address == m.IP() && m.IP() != "" && m.IP() != Record{Address: address}.IP()
-			if s.nodes[reserved.NodeID] != nil && (m == old || isOtherAddress) {
-				return refuse(Conflict, "the configuration of node %s has a reservation for NIC %s of machine %s; remove it first, "+
-					"and set the address with lpmos machine set instead", s.nodeName(reserved.NodeID), mac, m.Name)
-			}
-		}
-	}
-	return nil
 }
 
 func (b ReplaceMachine) apply(s *State, c Command) (any, error) {

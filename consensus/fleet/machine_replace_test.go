@@ -14,7 +14,7 @@ import (
 
 // replacement is the command as it is confirmed after a preview.
 func (r *rig) replacement(old, spare string) ReplaceMachine {
-	b := ReplaceMachine{MachineID: old, SpareID: spare, NICPositions: map[string]int{mac1: 1}}
+	b := ReplaceMachine{MachineID: old, SpareID: spare}
 	plan, err := r.s.PlanReplacement(b)
 	if err == nil {
 		b.Hash = plan.Hash
@@ -48,6 +48,7 @@ func withSpare(t *testing.T, set Settings) *rig {
 	old.IP = "10.9.0.100"
 	spare := withTPM(rackReport(2, sda()))
 	spare.Inventory.Disks, spare.IP = disksBySerial("E F G H"), "10.9.0.101"
+	spare.RegionID = old.RegionID
 	r.must(old, spare)
 	r.runInstall(taskWith("t1", set), nil)
 	return r
@@ -79,17 +80,11 @@ func TestEveryFieldMovesOrStays(t *testing.T) {
 		},
 		reflect.TypeFor[Spec](): {moves: "Preset Overrides", adapted: "Settings", stays: "Hostname Tags OSVersion Reinstall"},
 		reflect.TypeFor[Settings](): {
-			moves:   "Image Profile KeepRoot SSHKeys UserData Names NetworkConfig Mirror FastBoot",
-			adapted: "Disk Data Network",
+			moves:   "Image Profile KeepRoot SSHKeys UserData Names Network NetworkConfig Mirror FastBoot",
+			adapted: "Disk Data",
 			stays:   "AlsoDisks EraseOthers OldData AllowUnencrypted SkipClear Erase EraseDisks EraseCommand",
 		},
 		reflect.TypeFor[settings.DataDisks](): {moves: "RAID Filesystem Mount Volumes", adapted: "Disks Count"},
-		reflect.TypeFor[settings.NetworkForm](): {
-			moves:   "Bond VLAN Static Prefix Gateway DNS Search NetworkOptions DHCP NoMTU NoRoutes",
-			adapted: "Cards More",
-		},
-		reflect.TypeFor[settings.FormNetwork]():    {moves: "Bond VLAN DHCP Label Prefix Gateway NetworkOptions", adapted: "Cards"},
-		reflect.TypeFor[settings.NetworkOptions](): {moves: "MTU LinkMTU LACPRate Hash OnLink Metric Routes IPv6"},
 	} {
 		decided := strings.Fields(d.moves + " " + d.adapted + " " + d.stays)
 		for field := range typ.Fields() {
@@ -105,7 +100,7 @@ func TestASpareTakesTheRoleAndKeepsItsHardware(t *testing.T) {
 	r := withSpare(t, Settings{Image: "mirrored"})
 	r.edit(MachineEdit{MachineID: "m1", Name: "db-1", Address: new("10.9.0.5/24"), Gateway: new("10.9.0.1"), DNS: &[]string{"10.9.0.2"},
 		Address6: new("2001:db8::5/64"), Gateway6: new("fe80::1"), Preset: new("db"), Disk: new("A"), Note: new("smells burnt"),
-		OutOfService: new("dead"), BMC: new("10.0.9.1"), BootsBy: new("virtual-media"), Bootloader: new("ipxe"), Region: new("dc9"),
+		OutOfService: new("dead"), BMC: new("10.0.9.1"), BootsBy: new("virtual-media"), Bootloader: new("ipxe"),
 		Labels: map[string]string{"role": "db", "rack": "r1", "unit": "7", "asset-tag": "A1"},
 		DHCP:   map[string]string{"mtu": "9000", "dns@" + mac1: "10.9.0.3"}})
 	r.edit(MachineEdit{MachineID: "m2", Preset: new("burn-in"), Labels: map[string]string{"role": "spare", "rack": "r2"}})
@@ -131,6 +126,7 @@ func TestASpareTakesTheRoleAndKeepsItsHardware(t *testing.T) {
 	again.NewID, again.IP = "m3", "10.9.0.5"
 	r.must(again)
 	wantSame(t, "the address of the old machine when it returns", r.machine("m3").AddressOf(mac1), "")
+	wantSame(t, "its name", r.machine("m3").Name, "ser1")
 }
 
 func TestASpareGetsAnAddressFromTheRangeAtOnce(t *testing.T) {
@@ -141,28 +137,124 @@ func TestASpareGetsAnAddressFromTheRangeAtOnce(t *testing.T) {
 	wantSame(t, "address", r.s.ServedAddress(spare, spare.AgentMAC), "10.9.0.100")
 }
 
+func TestAReplacedMachineTakesNothingBackWhenItNetbootsAgain(t *testing.T) {
+	t.Parallel()
+	r := withSpare(t, Settings{Image: "mirrored"})
+	r.edit(MachineEdit{MachineID: "m1", Name: "ser1"}) // the name that its serial number would give it again
+	r.must(r.replacement("m1", "m2"))
+	again := report("boot-2")
+	again.NewID, again.IP = "m3", "10.9.0.100"
+	r.must(again)
+	wantSame(t, "machines named ser1", len(r.s.MachinesByName("ser1")), 1)
+	wantSame(t, "the spare's name", r.machine("m2").Name, "ser1")
+	wantSame(t, "the owner of the address", r.s.MachineByAddress("10.9.0.100").ID, "m2")
+	wantSame(t, "the old machine's address", r.machine("m3").AddressOf(mac1), "")
+	r.refused(Conflict, ExtendLease{mac1, "10.9.0.100", leaseEnd})
+}
+
 func TestASpareIsReinstalledWithTheSameLayout(t *testing.T) {
 	t.Parallel()
-	r := withSpare(t, Settings{Image: "mirrored", Mirror: true, Disk: "A,B", UserData: "#cloud-config\n# " + mac1 + "\n",
-		Data:    []settings.DataDisks{{Disks: "C,D", RAID: "raid1", Mount: "/srv"}},
-		Network: &settings.NetworkForm{Cards: []string{strings.ToUpper(mac1)}, VLAN: 7}})
+	r := withSpare(t, Settings{Image: "mirrored", Mirror: true, Disk: "A,B",
+		Data: []settings.DataDisks{{Disks: "C,D", RAID: "raid1", Mount: "/srv"}}})
 	r.must(r.replacement("m1", "m2"))
 	r.reloadSnapshot()
-	for _, want := range []Omission{{OmittedDisk, "A,B"}, {OmittedDataDisks, "C,D"}, {OmittedNIC, mac1 + " → 1"}, {StaleInUserData, mac1}} {
-		if got := r.machine("m2").Inherited.Omissions; !slices.Contains(got, want) {
-			t.Errorf("got the omissions %v, want %v among them", got, want)
-		}
-	}
 	task, err := r.draftOnSpare(Settings{})
 	if err != nil || task.Plan == nil {
 		t.Fatalf("got %+v and %v, want a plan", task, err)
 	}
 	wantSame(t, "disks", len(task.Plan.Disks()), 4)
 	wantSame(t, "mirror", task.Spec.Mirror, true)
-	if got, want := task.Plan.FirstBoot.NetworkConfig, r.machine("m2").AgentMAC; !strings.Contains(got, want) || strings.Contains(got, mac1) {
-		t.Errorf("got the network file %s, want only MAC %s in it", got, want)
-	}
+	wantSame(t, "consent to lose an old OS", task.Spec.Reinstall, nil)
 	wantSame(t, "the old task's disks", r.task("t1").Spec.Data[0].Disks, "C,D")
+}
+
+func TestTheNICsOfASpareAreNotGuessed(t *testing.T) {
+	t.Parallel()
+	r := withSpare(t, Settings{Image: "mirrored", Network: &settings.NetworkForm{Cards: []string{mac1}, VLAN: 7}})
+	r.must(r.replacement("m1", "m2"))
+	task, err := r.draftOnSpare(Settings{})
+	if err == nil && task.Plan != nil {
+		t.Errorf("got the network file %s, want a refusal", task.Plan.FirstBoot.NetworkConfig)
+	}
+	task, err = r.draftOnSpare(Settings{Network: &settings.NetworkForm{Cards: []string{"1"}, VLAN: 7}})
+	if err != nil || task.Plan == nil {
+		t.Errorf("with a NIC of the spare, got %+v and %v, want a plan", task, err)
+	}
+}
+
+func TestASpareOfASpareKnowsTheMACsOfBoth(t *testing.T) {
+	t.Parallel()
+	r := withSpare(t, Settings{Image: "mirrored"})
+	third := rackReport(3, sda())
+	third.RegionID = "dc1"
+	r.must(third)
+	r.must(r.replacement("m1", "m2"))
+	second := r.machine("m2").AgentMAC
+	r.must(r.replacement("m2", "m3"))
+	wantSame(t, "MACs", r.machine("m3").Replaced.MACs, []string{second, mac1})
+}
+
+func TestOldKeysAndCertificatesStayWithTheOldMachine(t *testing.T) {
+	t.Parallel()
+	r := withSpare(t, Settings{Image: "encrypting", Disk: "A"})
+	r.rebootWith(r.machine("m1").Inventory.Disks...)
+	r.must(createErase("e1", "D"))
+	r.must(r.approveErase("e1"))
+	r.must(r.start("e1"))
+	r.must(r.finishErase("e1"))
+	r.must(r.replacement("m1", "m2"))
+	install := taskWith("t2", Settings{Image: "encrypting", Disk: "E"})
+	install.TargetMAC = r.machine("m2").AgentMAC
+	r.runInstall(install, nil)
+	r.reloadSnapshot()
+
+	for _, word := range []string{"m1", "SER1", "A"} {
+		keys := r.s.FindRecoveryKeys(word)
+		if len(keys) != 1 || keys[0].TaskID != "t1" {
+			t.Errorf("%s finds %d keys, want only that of task t1", word, len(keys))
+		}
+	}
+	keys, hasCurrent := r.s.RecoveryKeysOf(r.machine("m2"))
+	if len(keys) != 1 || !hasCurrent || keys[0].TaskID != "t2" {
+		t.Errorf("the spare has %d keys (current: %t), want only that of task t2", len(keys), hasCurrent)
+	}
+	certificate := r.s.Certificate(1)
+	wantSame(t, "found by serial and ID", certificate.Names("SER1") && certificate.Names("m1"), true)
+	wantSame(t, "certifies the spare", r.s.IsCertificateOf(certificate, r.machine("m2")), false)
+}
+
+func TestAReplacementNeedsItsLevel(t *testing.T) {
+	t.Parallel()
+	r := rigAt(t, LevelHistory-1)
+	r.must(rackReport(1, sda()), rackReport(2, sda()))
+	r.refused(ErrorCode(errUpgrading()), r.replacement("m1", "m2"))
+}
+
+func TestWhatIsNoSpare(t *testing.T) {
+	t.Parallel()
+	for reason, prepare := range map[string]func(*rig) (spare string){
+		"adopted": func(r *rig) string {
+			r.edit(MachineEdit{NewID: "m9", RegionID: "dc1", MACs: []string{nthMAC(9)}, BootsBy: new(bootsByDisk)})
+			return "m9"
+		},
+		"is installed": func(r *rig) string { // by a silent installer, before a rescue boot and a rescan
+			r.machine("m2").KeptSpec = &Spec{Settings: Settings{Profile: "esxi"}}
+			return "m2"
+		},
+		"region dc2": func(r *rig) string {
+			r.edit(MachineEdit{MachineID: "m2", Region: new("dc2")})
+			return "m2"
+		},
+		"reservation": func(r *rig) string {
+			r.edit(MachineEdit{MachineID: "m2", Address: new("10.9.0.8")})
+			r.machine("m2").Reserved = map[string]Reserved{r.machine("m2").AgentMAC: {NodeID: "n9", Address: "10.9.0.9"}}
+			return "m2"
+		},
+	} {
+		r := withSpare(t, Settings{Image: "mirrored"})
+		_, err := r.s.PlanReplacement(ReplaceMachine{MachineID: "m1", SpareID: prepare(r)})
+		wantError(t, err, reason)
+	}
 }
 
 func TestASpareStaysEncryptedAndTheOldKeyIsKept(t *testing.T) {

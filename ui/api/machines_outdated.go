@@ -67,7 +67,7 @@ func driftAdvice(drift types.SiteDrift) string {
 func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsNamed bool) (notices []types.Notice) {
 	if mayRepeatSettings(m, sp) && !sp.OnlyErases() {
 		if !presetIsNamed && m.Preset == "" {
-			notices = append(savedSettingsNotices(st, m, sp), inheritedNotices(m)...)
+			notices = savedSettingsNotices(st, m, sp)
 		}
 		if text := outdatedCopy(st, sp.Image); text != "" {
 			notices = append(notices, view.Warnings("Prepared image is outdated", text)...)

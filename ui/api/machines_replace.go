@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -28,9 +31,6 @@ func (s *Server) replaceMachine(ctx context.Context, in *replaceIn) (*struct{ Bo
 		return nil, err
 	}
 	command := fleet.ReplaceMachine{MachineID: old.ID, SpareID: spare.ID, Hash: in.Body.PlanHash}
-	if old.Inventory != nil {
-		command.NICPositions = cardPlaces(old.Inventory)
-	}
 	var plan *fleet.Replacement
 	var v types.Replacement
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -76,7 +76,7 @@ func (s *Server) checkSilent(ctx context.Context, m *fleet.Machine) (isProbed bo
 
 func replacementView(st *fleet.State, r *fleet.Replacement) types.Replacement {
 	v := types.Replacement{Name: r.Old.Name, OldID: r.Old.ID, SpareID: r.Spare.ID, SpareName: r.Spare.Name,
-		Changes: append([]string{}, r.Changes...), Warnings: omissionTexts(r.Omissions), PlanHash: r.Hash}
+		Changes: append([]string{}, r.Changes...), Warnings: leftBehind(st, r), PlanHash: r.Hash}
 	warnIf := func(applies bool, format string, args ...any) {
 		if applies {
 			v.Warnings = append(v.Warnings, fmt.Sprintf(format, args...))
@@ -89,8 +89,6 @@ func replacementView(st *fleet.State, r *fleet.Replacement) types.Replacement {
 	}
 	warnIf(v.Settings == "", "%s has no preset or saved settings, so use lpmos install instead of lpmos reinstall", v.Name)
 	warnIf(!r.Served, "LPMOS does not lease %s its IP address; if another DHCP server reserves one, change the MAC there", v.Name)
-	warnIf(r.Old.RegionID != r.After.RegionID, "%s is in region %s, but the spare is in region %s, where the addresses may not work",
-		v.Name, r.Old.RegionID, r.After.RegionID)
 	warnIf(r.Spare.OutOfService != "", "the spare is out of service; before you install it, run lpmos machine set %s --in-service", v.Name)
 	warnIf(r.Old.EveryBoot != nil, "the spare does not take over the profile that %s boots every time", v.Name)
 	warnIf(st.KeyRing(r.Old.ID) != nil, "the recovery key of the old disks is kept: lpmos machine recovery-key %s", v.OldID)
@@ -98,36 +96,71 @@ func replacementView(st *fleet.State, r *fleet.Replacement) types.Replacement {
 	return v
 }
 
-var omissionWording = map[fleet.OmissionKind]string{
-	fleet.OmittedLabel:     "label %s describes the old hardware, and does not move",
-	fleet.OmittedDHCP:      "DHCP option %s is for an old NIC, and does not move",
-	fleet.OmittedAddress:   "%s was on an additional NIC; assign it to one of the spare's NICs with lpmos machine set --other-address",
-	fleet.OmittedBond:      "the bond of NICs %s does not move; list the spare's NICs with lpmos machine set --bond-macs",
-	fleet.OmittedDisk:      "the choice of OS disk %s does not move, so the spare uses its own default",
-	fleet.OmittedDataDisks: "data disks %s do not move, so the same layout uses as many of the spare's remaining disks",
-	fleet.OmittedAlsoDisks: "the installer's additional disks %s do not move; specify the spare's disks when you reinstall",
-	fleet.OmittedNIC:       "the network settings select a NIC by position instead of its old MAC (%s); check the spare's cabling",
-	fleet.StaleInNetwork:   "the saved network file refers to old hardware (%s); reinstall with a corrected --network-config",
-	fleet.StaleInUserData:  "the saved user data refers to old hardware (%s); reinstall with a corrected --user-data",
-}
-
-func omissionTexts(omissions []fleet.Omission) []string {
+// leftBehind lists what the spare does not get, or cannot use, because it refers to the old hardware.
+func leftBehind(st *fleet.State, r *fleet.Replacement) []string {
 	texts := []string{}
-	for _, o := range omissions {
-		text := fmt.Sprintf(omissionWording[o.Kind], o.Value)
-		if !slices.Contains(texts, text) { // the record and the saved settings often name the same disk
-			texts = append(texts, text)
+	addIf := func(applies bool, format string, args ...any) {
+		if applies {
+			texts = append(texts, fmt.Sprintf(format, args...))
 		}
 	}
+	old, after := r.Old, r.After
+	for _, key := range slices.Sorted(maps.Keys(old.Labels)) {
+		addIf(after.Labels[key] != old.Labels[key], "label %s=%s describes the old hardware, and does not move", key, old.Labels[key])
+	}
+	for _, key := range slices.Sorted(maps.Keys(old.DHCP)) {
+		addIf(after.DHCP[key] == "", "DHCP option %s is for an old NIC, and does not move", key)
+	}
+	for _, mac := range old.IDs.MACs {
+		ip := cmp.Or(old.OtherAddresses[mac], old.WaitingAddresses[mac])
+		addIf(ip != "", "%s was on an additional NIC; assign it to one of the spare's NICs with lpmos machine set --other-address", ip)
+	}
+	addIf(old.BondMACs != "", "the bond of NICs %s does not move; list the spare's NICs with lpmos machine set --bond-macs", old.BondMACs)
+
+	was, now := st.ReinstallSettings(old), st.ReinstallSettings(after)
+	addIf(was.Disk != "" && was.Disk != now.Disk, "the choice of OS disk %s does not move, so the spare uses its own default", was.Disk)
+	for i, entry := range now.Data {
+		addIf(entry.Disks != was.Data[i].Disks, "data disks %s do not move, so the layout uses as many of the spare's disks", was.Data[i].Disks)
+	}
+	addIf(len(was.AlsoDisks) > len(now.AlsoDisks), "the installer's additional disks do not move; reinstall with --also-disk")
+	if now.Network != nil {
+		for _, network := range now.Network.Networks() {
+			for _, nic := range network.Cards {
+				mac, _ := wire.ParseFullMAC(nic) // "boot" and positions fit any machine
+				addIf(slices.Contains(after.Replaced.MACs, mac), "the network settings select old NIC %s; reinstall with --nic or --network", mac)
+			}
+		}
+	}
+	mac := replacedMACIn(now.NetworkConfig, after)
+	addIf(mac != "", "the network file refers to old NIC %s; reinstall with a corrected --network-config", mac)
+	mac = replacedMACIn(now.UserData, after)
+	addIf(mac != "", "the user data refers to old NIC %s; reinstall with a corrected --user-data", mac)
 	return texts
 }
 
-// inheritedNotices repeats the omissions in the review of an install that starts from the inherited settings.
-func inheritedNotices(m *fleet.Machine) []types.Notice {
-	if m.Inherited == nil {
+// replacedMACIn returns a MAC in a user's file that the spare lacks and the replaced machine had, or "".
+func replacedMACIn(file string, spare *fleet.Machine) string {
+	file = strings.ToLower(file)
+	for _, mac := range spare.Replaced.MACs {
+		if strings.Contains(file, mac) && !slices.Contains(spare.IDs.MACs, mac) {
+			return mac
+		}
+	}
+	return ""
+}
+
+// checkInheritedNetwork refuses a network file that was written for the replaced machine, because the spare would
+// boot without a network. asked has the settings of the request itself.
+func checkInheritedNetwork(m *fleet.Machine, sp fleet.Spec, asked fleet.Settings) error {
+	if m.Inherited == nil || asked.NetworkConfig != "" {
 		return nil
 	}
-	return view.Warnings("Saved settings come from a replaced machine", omissionTexts(m.Inherited.Omissions)...)
+	mac := replacedMACIn(sp.NetworkConfig, m)
+	if mac == "" {
+		return nil
+	}
+	return types.NewProblem(http.StatusConflict, "the network file of machine "+m.Name+" refers to NIC "+mac+
+		" of the machine that it replaced; specify a corrected file with --network-config")
 }
 
 // mayRepeatSettings reports whether an install can start from saved settings. m may be nil.

@@ -65,7 +65,7 @@ func driftOf(st *fleet.State, m fleet.Machine) types.SiteDrift {
 	}
 	image := imageOfPreset(st, preset)
 	installed := was.Settings
-	in := cmp.Or(m.Installed, &fleet.Installed{Profile: was.Profile}) // an installer's OS may not have reported
+	in := cmp.Or(m.Installed, &fleet.Installed{Profile: was.Profile, Image: was.Image}) // a spare, or an installer's silent OS
 	installed.Profile = in.Profile
 	if installed.Profile == "" {
 		installed.Image = in.Image

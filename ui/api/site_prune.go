@@ -112,6 +112,9 @@ func (p *sitePlan) useOfImage(name string) string {
 		}
 	}
 	users := p.machinesThat(func(m *fleet.Machine) bool {
+		if m.Inherited != nil {
+			return st.ReinstallSettings(m).Image == name
+		}
 		return m.Installed != nil && m.Installed.Image == name && cmp.Or(st.ReinstallSettings(m).Image, name) == name
 	})
 	if users == "" {

@@ -51,7 +51,8 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 		spec.Overrides = overridesOf(st, known, spec, w.OwnSettings && w.Preset == "")
 		if m != nil && spec.Check() == nil { // the rule's own check does not know the machine's drivers
 			err = cmp.Or(checkRecordedDisk(st, m, spec, requestedDisk), checkStorageImage(st, spec.Settings, m),
-				checkAgainstPreset(st, m, spec, specOfRequest(w).Settings))
+				checkAgainstPreset(st, m, spec, specOfRequest(w).Settings),
+				checkInheritedNetwork(m, spec, specOfRequest(w).Settings))
 		}
 	})
 	cmd.RegionID, cmd.Spec, cmd.Restart = cmp.Or(w.RegionID, known.RegionID, s.cfg.Region), spec, w.Restart

@@ -85,7 +85,7 @@ func InstallPlan(st *fleet.State, m *fleet.Machine) *wire.Plan {
 // InstalledWith returns nil if the settings of the machine's install are not known.
 func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
 	sp, known := st.InstalledWith(m)
-	if !known {
+	if !known || m.Inherited != nil { // a spare has settings before it is installed
 		return nil
 	}
 	plan := InstallPlan(st, m)
