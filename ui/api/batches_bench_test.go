@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,12 +54,26 @@ func withFullBatch(b *testing.B) (*api.Server, *consensus.Node) {
 }
 
 // BenchmarkBatch reviews and approves the install of 1,000 machines.
-func BenchmarkBatch(b *testing.B) {
-	const settings = `"settings":{"image":"debian-12"}`
+func BenchmarkBatch(b *testing.B) { reviewAndApprove(b, `"settings":{"image":"debian-12"}`) }
+
+// BenchmarkInstallers is BenchmarkBatch with a kickstart file of 5 kB instead of an image.
+func BenchmarkInstallers(b *testing.B) {
+	kickstart := "ignoredisk --only-use={{disk}}\nrootpw --iscrypted $6$salt$hash\n{{keys:kickstart}}\n%post\n" +
+		strings.Repeat("echo 'a line of a post-install script' >> /etc/motd\n", 100) + "curl -X POST {{up}}\n%end\n"
+	profile := fleet.Profile{Name: "ks", Kind: fleet.ProfileKernel, Erases: true, Args: "inst.ks={{answers}}ks.cfg",
+		Kernel:  &fleet.ProfileFile{Name: "linux", Digest: strings.Repeat("c", 64), SizeBytes: 1},
+		Answers: []fleet.AnswerFile{{Name: "ks.cfg", Text: kickstart}}}
+	reviewAndApprove(b, `"settings":{"profile":"ks"}`, fleet.PutProfile{Profile: profile})
+}
+
+func reviewAndApprove(b *testing.B, settings string, setup ...fleet.Body) {
 	var reviewing time.Duration
 	for range b.N {
 		b.StopTimer()
 		server, node := withFullBatch(b)
+		for _, body := range setup {
+			consensustest.Propose[any](b, node, body)
+		}
 		b.StartTimer()
 		began := time.Now()
 		answer := call(server, "POST", "/api/v1/batches/plan", `{"select":"*",`+settings+`}`)
