@@ -47,7 +47,7 @@ func loginSourceOf(st *fleet.State, m *fleet.Machine) *loginSource {
 	return src
 }
 
-func (src *loginSource) login(m *fleet.Machine) *types.Login {
+func (src *loginSource) login(m *fleet.Machine, users *sshUserCache) *types.Login {
 	if src == nil {
 		return nil
 	}
@@ -60,7 +60,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 		l.NoSSH = true
 		return l
 	}
-	l.User = src.sshUser()
+	l.User = users.of(src)
 	l.Text = "ssh "
 	if src.port != 0 {
 		l.Port = src.port

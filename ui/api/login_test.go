@@ -28,7 +28,7 @@ func TestTheSSHLine(t *testing.T) {
 		"an existing account in the image":           {wire.ConfigNone, "debian", fleet.Settings{SSHKeys: keys}},
 	} {
 		src := &loginSource{config: c.config, user: c.user, spec: fleet.Spec{Settings: c.settings}, task: &fleet.Task{CameUp: &fleet.CameUp{IP: "10.0.0.7"}}}
-		if got := src.login(&fleet.Machine{AgentIP: "10.0.0.99", Installed: &fleet.Installed{}}); got.Text != want {
+		if got := src.login(&fleet.Machine{AgentIP: "10.0.0.99", Installed: &fleet.Installed{}}, &sshUserCache{}); got.Text != want {
 			t.Errorf("got %q, want %q", got.Text, want)
 		}
 	}

@@ -141,7 +141,7 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	}
 	events := s.events(m.IDs.MACs)
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, events), m)
-	v.InstalledWith, v.Login, v.Rescue = with, login.login(m), rescueLogin(m, events)
+	v.InstalledWith, v.Login, v.Rescue = with, login.login(m, &s.sshUsers), rescueLogin(m, events)
 	v.RecoveryKeys = len(keys)
 	warnOfReplacedNIC(&v, login)
 	v.Emergency = s.emergencyOffers(ctx, m.ID)

@@ -49,7 +49,6 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 	}
 	isAdmin := auth.Admin.Met(auth.CallerOf(ctx))
 	hosts := make([]hostlist.Host, len(machines))
-	users := sshUsers{}
 	for i, m := range machines {
 		t := p.Task(m.TaskID)
 		phase, _ := present.Phase(m, t)
@@ -66,7 +65,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 			hosts[i].IPv6 = present.IPv6Address(m, t)
 		}
 		if in.Format == "ansible" || in.Format == "ansible-yaml" {
-			hosts[i].Ansible = s.ansibleFacts(m, users)
+			hosts[i].Ansible = s.ansibleFacts(m)
 			hosts[i].Ansible.Booted = view.Booted(m, t, phase)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
-func (s *Server) ansibleFacts(m *fleet.Machine, users sshUsers) hostlist.AnsibleFacts {
+func (s *Server) ansibleFacts(m *fleet.Machine) hostlist.AnsibleFacts {
 	facts := hostlist.AnsibleFacts{Preset: m.Preset}
 	if m.Membership != nil {
 		facts.Pool = m.Membership.Pool
@@ -23,27 +23,9 @@ func (s *Server) ansibleFacts(m *fleet.Machine, users sshUsers) hostlist.Ansible
 	}
 	facts.Preset = cmp.Or(src.spec.Preset, m.Preset)
 	if !src.sample && view.OwnLogin(src.config) == "" {
-		facts.User = users.of(src)
+		facts.User = s.sshUsers.of(src)
 		facts.Port = cmp.Or(src.port, 22)
 		facts.HostKeys = src.hostKeys
 	}
 	return facts
-}
-
-// sshUsers caches sshUser, so that an export parses the user data that many machines share only once.
-type sshUsers map[sshUserInputs]string
-
-type sshUserInputs struct {
-	userData, defaultUser string
-	hasKeys, earlier      bool
-}
-
-func (users sshUsers) of(src *loginSource) string {
-	key := sshUserInputs{src.spec.UserData, src.user, len(src.spec.SSHKeys) > 0, src.earlier}
-	user, isCached := users[key]
-	if !isCached {
-		user = src.sshUser()
-		users[key] = user
-	}
-	return user
 }

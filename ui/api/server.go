@@ -40,6 +40,7 @@ type Server struct {
 
 	failedHashes failedHashes
 	requests     requestMemory
+	sshUsers     sshUserCache
 
 	compared comparison
 	expected atomic.Pointer[expectations]

@@ -130,7 +130,7 @@ func (p *batchProgress) followDisks(ctx context.Context, c *client.Client, b typ
 			continue
 		}
 		asked++
-		t, err := c.Task(ctx, item.TaskID)
+		t, err := c.PollTask(ctx, item.MachineID, item.TaskID)
 		if err != nil {
 			continue
 		}

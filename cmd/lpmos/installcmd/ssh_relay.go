@@ -142,12 +142,12 @@ func (t *takeover) relayInstall(ctx, waiting context.Context, h *sshHost, taskID
 func (t *takeover) awaitWritten(ctx context.Context, h *sshHost, id string) (types.Task, error) {
 	for {
 		link := h.link.now() // before the task, or the new sshd could be taken for the old one
-		task, err := insist(ctx, func() (types.Task, error) { return t.client.Task(ctx, id) })
+		task, err := insist(ctx, func() (types.Task, error) { return t.client.PollTask(ctx, h.machine, id) })
 		if err != nil {
 			return task, err
 		}
-		if task.Status == wire.StatusCompleted && !link.replaced {
-			return task, nil
+		if task.Status == wire.StatusCompleted && !link.replaced { // with its user data, which a poll leaves out
+			return insist(ctx, func() (types.Task, error) { return t.client.Task(ctx, id) })
 		}
 		if err := whyStuck(task, link, time.Since(link.since)); err != nil {
 			return task, err

@@ -14,7 +14,7 @@ import (
 func (t *takeover) uploadStatus(ctx context.Context, m types.Machine) string {
 	ctx, cancel := context.WithTimeout(ctx, cli.Silence)
 	defer cancel()
-	task, err := t.client.Task(ctx, m.TaskID)
+	task, err := t.client.PollTask(ctx, m.ID, m.TaskID)
 	if err != nil || task.Status != wire.StatusInstalling || task.Progress == nil || task.Progress.Stage != wire.StageDownloading {
 		return ""
 	}

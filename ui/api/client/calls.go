@@ -54,6 +54,19 @@ func (c *Client) Task(ctx context.Context, id string) (types.Task, error) {
 	return get[types.Task](ctx, c, segment("tasks", id))
 }
 
+// PollTask is Task for a caller that follows the status or progress. It may leave out what the task list does: the
+// hardware, the user data and the review, for which the node would have to parse the user data.
+func (c *Client) PollTask(ctx context.Context, machineID, id string) (types.Task, error) {
+	page, err := c.TaskPage(ctx, TaskFilter{MachineID: machineID}, "", 1)
+	if err != nil {
+		return types.Task{}, err
+	}
+	if len(page.Tasks) == 0 || page.Tasks[0].ID != id { // the machine has a newer task, or is gone
+		return c.Task(ctx, id)
+	}
+	return page.Tasks[0], nil
+}
+
 // CreateTask creates a task.
 func (c *Client) CreateTask(ctx context.Context, w types.TaskRequest) (types.Task, error) {
 	return call[types.Task](ctx, c, http.MethodPost, "tasks", nil, w)
