@@ -12,6 +12,7 @@ import (
 // the noise between runs. Wall time depends too much on the host's other work to be judged.
 const (
 	cpuTolerance    = 1.25
+	idleTolerance   = 1.2
 	memoryTolerance = 1.2
 	notJudged       = 0
 )

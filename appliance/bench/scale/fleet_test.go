@@ -25,8 +25,8 @@ type fleetSize struct {
 }
 
 // largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
-// readings and a test, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices and
-// flags, and a BMC with a full timeline.
+// readings, a test and user data, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices
+// and flags, and a BMC with a full timeline.
 func largeFleet(t testing.TB, size fleetSize, level int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
@@ -61,6 +61,10 @@ func largeFleet(t testing.TB, size fleetSize, level int) *fleet.State {
 			consensustest.Install(n, k, func(b fleet.Body) any {
 				if _, isAgent := b.(fleet.ReportMachine); isAgent && staysInOS {
 					return nil
+				}
+				if task, isTask := b.(fleet.CreateTask); isTask {
+					task.Spec.UserData = userData(n%roles, k)
+					b = task
 				}
 				return inFull(n, do)(b)
 			})
@@ -99,6 +103,40 @@ func inFull(n int, do func(fleet.Body) any) func(fleet.Body) any {
 		}
 		return do(b)
 	}
+}
+
+// roles is the number of different user data files that a fleet uses at a time.
+const roles = 20
+
+// userData returns a cloud-config of about 5 kB. Each install of a machine has a new revision.
+func userData(role, revision int) string {
+	text := fmt.Appendf(nil, `#cloud-config
+users:
+  - default
+  - name: deploy
+    groups: [adm, sudo]
+    shell: /bin/bash
+    ssh_authorized_keys:
+      - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGf0kM4s9qk0c2T4dZ0q1xv1iJwYj4i1oZ7n8xk2m3Qe deploy@example.org
+timezone: Etc/UTC
+package_update: true
+packages: [chrony, curl, nftables, nginx, prometheus-node-exporter]
+runcmd:
+  - [systemctl, enable, --now, nftables]
+  - /usr/local/bin/register --role role-%d --revision %d
+write_files:
+`, role, revision)
+	for file := range 20 {
+		text = fmt.Appendf(text, `  - path: /etc/app/conf.d/%02[1]d.conf
+    permissions: '0640'
+    content: |
+      listen = 80%02[1]d
+      upstream = role-%[2]d.example.org
+      token = %[3]x
+      log_level = warning
+`, file, role, hashOf(fmt.Sprint(role, revision, file)))
+	}
+	return string(text)
 }
 
 func mirrorImage() fleet.PutImage {

@@ -69,7 +69,7 @@ func BenchmarkScale(b *testing.B) {
 
 	inTurns(1, func(c *contender) { c.restoreAndBackUp(b, file) })
 	inTurns(5, func(c *contender) { c.restart(b, "start") })
-	measureIdle(all, "idle, no tab: share of a core", 20*time.Second, notJudged)
+	measureIdle(all, "idle, no tab: share of a core")
 	measureIdleTab(b, all)
 	for _, r := range []struct{ what, path string }{
 		{"first page of machines", "machines"},
@@ -135,16 +135,20 @@ func (c *contender) measureRequest(what, path string) {
 	c.record(what+": CPU time", 1000*(c.cores()-before)/requests, "ms", cpuTolerance)
 }
 
+// idlePeriod is how often an idle Go program collects garbage. A shorter measurement could include a collection of only
+// one node.
+const idlePeriod = 2 * time.Minute
+
 // measureIdle records all the CPU time that the nodes use during the same period.
-func measureIdle(all []*contender, what string, period time.Duration, tolerance float64) {
+func measureIdle(all []*contender, what string) {
 	began := time.Now()
 	var before []float64
 	for _, c := range all {
 		before = append(before, c.cores())
 	}
-	time.Sleep(period)
+	time.Sleep(idlePeriod)
 	for i, c := range all {
-		c.record(what, 100*(c.cores()-before[i])/time.Since(began).Seconds(), "%", tolerance)
+		c.record(what, 100*(c.cores()-before[i])/time.Since(began).Seconds(), "%", idleTolerance)
 	}
 }
 
@@ -162,7 +166,7 @@ func measureIdleTab(t testing.TB, all []*contender) {
 			}
 		}()
 	}
-	measureIdle(all, "idle, one tab: share of a core", time.Minute, cpuTolerance)
+	measureIdle(all, "idle, one tab: share of a core")
 	if len(closed) > 0 {
 		t.Fatalf("a tab was disconnected while it was measured: %v", <-closed)
 	}

@@ -22,11 +22,6 @@ var (
 	requestTime  = flag.Duration("each", 200*time.Millisecond, "how long BenchmarkRollout repeats each request")
 )
 
-const (
-	smallFleet, bigFleet = 500, 5000
-	rolloutSize          = 450
-)
-
 // subject is a node with a fleet in service.
 type subject struct {
 	*node

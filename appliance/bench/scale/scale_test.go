@@ -18,6 +18,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,10 +36,27 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-const (
-	machines = 10_000
-	installs = 10 // of each machine
+const installs = 10 // of each machine
+
+// The sizes of the fleets, which -shrink divides.
+var (
+	machines             = 10_000
+	smallFleet, bigFleet = 500, 5000
+	rolloutSize          = 450
 )
+
+func init() {
+	flag.Func("shrink", "divide the fleets by 2, 5 or 10, for a trial run", func(text string) error {
+		divisor, err := strconv.Atoi(text)
+		if err != nil || !slices.Contains([]int{2, 5, 10}, divisor) {
+			return errors.New("use 2, 5 or 10")
+		}
+		for _, size := range []*int{&machines, &smallFleet, &bigFleet, &rolloutSize} {
+			*size /= divisor
+		}
+		return nil
+	})
+}
 
 var (
 	newBinary = flag.String("new", "", "the lpmos binary to measure (default: build bin/lpmos)")
@@ -141,13 +159,14 @@ func lengthen(t testing.TB, dir string) {
 
 // node is the program, running.
 type node struct {
-	t      testing.TB
-	cmd    *exec.Cmd
-	binary string
-	data   string
-	http   *http.Client  // by the node's own socket
-	after  time.Duration // from its start to its first answer
-	cpu    float64       // seconds of all cores until then
+	t       testing.TB
+	network testkit.Network
+	cmd     *exec.Cmd
+	binary  string
+	data    string
+	http    *http.Client  // by the node's own socket
+	after   time.Duration // from its start to its first answer
+	cpu     float64       // seconds of all cores until then
 }
 
 func program(t testing.TB) string {
@@ -180,6 +199,7 @@ func startBinary(t testing.TB, binary, data string) *node {
 	if out, err := network.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
 		t.Fatalf("bring up the loopback interface: %v\n%s", err, out)
 	}
+	n.network = network
 	address := consensustest.Address(t)
 	n.cmd = network.Command(binary, "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
 	var log strings.Builder
