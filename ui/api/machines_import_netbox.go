@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
@@ -38,12 +39,32 @@ func (s *Server) bmcHostOf(m *fleet.Machine) string {
 	return s.cfg.BMCs.HostOf(m.BMC)
 }
 
-// completeNetBoxRow adds to a row what its machine has from an earlier import.
-func (s *Server) completeNetBoxRow(row *hostlist.Row) {
+// completeNetBoxRows adds to NetBox's rows what their machines have from an earlier import.
+func (s *Server) completeNetBoxRows(rows []hostlist.Row) {
+	namesakes := map[string]int{}
+	for _, row := range rows {
+		namesakes[strings.ToLower(row.Name)]++
+	}
+	for i, row := range rows {
+		if row.IsFromNetBox() && row.Problem == "" {
+			s.completeNetBoxRow(&rows[i], namesakes[strings.ToLower(row.Name)] > 1)
+		}
+	}
+}
+
+func (s *Server) completeNetBoxRow(row *hostlist.Row, hasNamesake bool) {
+	named := s.machineNamed(row.Name)
+	// In NetBox, a name is unique only within a site and tenant.
+	isAmbiguous := hasNamesake || (named != nil && isOtherDevice(named, *row))
+	if isAmbiguous && len(row.MACs) == 0 && (row.Serial == "" || wire.Placeholder(row.Serial)) {
+		row.Problem = "the name may belong to another device, at another site or with another asset tag; " +
+			"give this device a serial number or MAC address in NetBox"
+		return
+	}
 	m := s.targetOf(*row)
 	if m == nil {
-		m = s.machineNamed(row.Name)
-		if m == nil || !isOtherHalf(m, *row) {
+		m = named
+		if m == nil || isAmbiguous || !isOtherHalf(m, *row) {
 			return
 		}
 		if row.Serial == "" {
@@ -60,13 +81,19 @@ func (s *Server) completeNetBoxRow(row *hostlist.Row) {
 	}
 }
 
+// isOtherDevice reports whether the labels show that a row is not about a machine.
+func isOtherDevice(m *fleet.Machine, row hostlist.Row) bool {
+	differs := func(label string) bool {
+		ours, theirs := m.Labels[label], row.Labels[label]
+		return ours != "" && theirs != "" && !strings.EqualFold(ours, theirs)
+	}
+	return differs("site") || differs("asset-tag")
+}
+
 // isOtherHalf reports whether one of a machine and a row of the same name has only a serial, and the other only MACs.
 func isOtherHalf(m *fleet.Machine, row hostlist.Row) bool {
-	ours, theirs := m.Labels["asset-tag"], row.Labels["asset-tag"]
 	switch {
 	case !m.Expected():
-		return false
-	case ours != "" && theirs != "" && !strings.EqualFold(ours, theirs):
 		return false
 	case row.Serial == "":
 		return len(m.IDs.MACs) == 0

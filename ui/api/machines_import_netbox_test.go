@@ -1,14 +1,17 @@
 package api_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit/netboxmock"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -106,8 +109,8 @@ func TestNetBoxSourcesAgreeInAnyOrder(t *testing.T) {
 			}
 			for name, list := range lists {
 				before := logIndex(node)
-				if out := importList(t, s, "", list); out.Unchanged != 1 || logIndex(node) != before {
-					t.Errorf("%s, %s, then %s: got %+v and %d log entries, want no change", version, order, name, out.Rows, logIndex(node)-before)
+				if out := importList(t, s, "?skip_unchanged=true", list); out.Unchanged != 1 || logIndex(node) != before+1 {
+					t.Errorf("%s, %s, then %s: got %+v and %d log entries, want no change and one entry", version, order, name, out.Rows, logIndex(node)-before)
 				}
 			}
 		}
@@ -172,10 +175,16 @@ func TestNetBoxDoesNotTakeOverOtherMachines(t *testing.T) {
 	t.Parallel()
 	mock := &netboxmock.Server{Devices: []netboxmock.Device{awkwardDevice}}
 	lists := mock.Exports()
+	withoutSerial := &netboxmock.Server{Devices: []netboxmock.Device{awkwardDevice}}
+	withoutSerial.Devices[0].Serial = ""
 	for _, c := range []struct{ existing, list string }{
 		{"name,mac\ndb-1,52:54:00:00:99:01", lists["interfaces.csv"]},
 		{"name,serial\ndb-1,OTHER", lists["devices.csv"]},
 		{"name,serial,asset tag\ndb-1,OTHER,A-2", lists["interfaces.csv"]},
+		{"name,serial,site\ndb-1,OTHER,Hall 1", listOfNetBox(t, withoutSerial)},
+		{"name,serial,site\ndb-1,OTHER,Hall 1", withoutSerial.Exports()["devices.csv"]},
+		{"name,mac,site\ndb-1,52:54:00:00:99:01,Hall 1", lists["devices.csv"]},
+		{"name,mac,site\ndb-1,52:54:00:00:99:01,Hall 1", strings.Replace(lists["devices.csv"], ",S1,", ",Not Specified,", 1)},
 		{"name,serial\ndb-1,OTHER", listOfNetBox(t, mock)},
 		{"name,serial\ndb-1,OTHER", "name,mac\ndb-1,52:54:00:00:99:01"},
 	} {
@@ -184,6 +193,76 @@ func TestNetBoxDoesNotTakeOverOtherMachines(t *testing.T) {
 		if out := importList(t, s, "?rename=true", c.list); out.Refused != 1 {
 			t.Errorf("after %q: got %+v, want a refusal", c.existing, out.Rows)
 		}
+	}
+}
+
+func TestNetBoxNamesakesAreNotJoinedByName(t *testing.T) {
+	t.Parallel()
+	mock := &netboxmock.Server{Devices: netboxmock.Servers(2)}
+	mock.Devices[1].Name, mock.Devices[1].Site, mock.Devices[1].Serial = "web-00000", "Hall 3", ""
+	mock.Devices[0].AssetTag, mock.Devices[1].AssetTag = "", ""
+	lists := mock.Exports()
+	node, s := newEmptyServer(t)
+	importList(t, s, "", lists["devices.csv"])
+	importList(t, s, "?rename=true", lists["interfaces.csv"])
+	if m := namedMachine(node, "web-00000"); len(m.IDs.MACs) > 0 || m.BMC != "10.9.0.1" {
+		t.Errorf("got the MACs %v and the BMC %q, want no MACs and the first device's BMC", m.IDs.MACs, m.BMC)
+	}
+}
+
+func TestNetBoxDeviceWithAMovedNICBootsFromDisk(t *testing.T) {
+	t.Parallel()
+	devices := netboxmock.Servers(2)
+	node, s := newEmptyServer(t)
+	importList(t, s, "", listOfNetBox(t, &netboxmock.Server{Devices: devices[:1]}))
+	devices[1].Interfaces[1].MAC = devices[0].Interfaces[3].MAC
+	devices[0].Interfaces[3].MAC = "52:54:00:00:99:01"
+	out := importList(t, s, "?rename=true", listOfNetBox(t, &netboxmock.Server{Devices: devices}))
+	if got := namedMachine(node, "web-00001").BootsBy; got != "disk" {
+		t.Errorf("got boots_by %q, want disk: %+v", got, out.Rows)
+	}
+}
+
+func TestOneBadNetBoxValueStopsNothingElse(t *testing.T) {
+	t.Parallel()
+	mock := &netboxmock.Server{Devices: netboxmock.Servers(3)}
+	mock.Devices[0].Interfaces[3].MAC = "00:00:00:00:00:00"
+	mock.Devices[0].Tags = []string{`x="\q"`}
+	mock.Devices[1].Name = "not a hostname"
+	mock.Devices[2].OutOfBandIP = mock.Devices[2].PrimaryIP6
+	node, s := newEmptyServer(t)
+	if out := importList(t, s, "", listOfNetBox(t, mock)); out.Added != 2 || out.Refused != 1 {
+		t.Errorf("got %+v, want only the invalid name to be refused", out.Rows)
+	}
+	if got := namedMachine(node, "web-00002").Address6; got != "" {
+		t.Errorf("the OS got the BMC's address %s", got)
+	}
+}
+
+// laggingCluster applies a command that it has missed only when it next proposes one.
+type laggingCluster struct {
+	api.Cluster
+	catchUp func()
+}
+
+func (c *laggingCluster) Propose(ctx context.Context, body fleet.Body) (any, error) {
+	c.catchUp()
+	return c.Cluster.Propose(ctx, body)
+}
+
+func TestUnchangedImportIsJudgedOnCurrentState(t *testing.T) {
+	t.Parallel()
+	node, other := newEmptyServer(t)
+	list := listOfNetBox(t, &netboxmock.Server{Devices: netboxmock.Servers(1)})
+	importList(t, other, "", list)
+	cfg := node.Config()
+	cfg.Cluster = &laggingCluster{cfg.Cluster, sync.OnceFunc(func() { importList(t, other, "", "serial,rack\nNB00000,R9") })}
+	s, err := api.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out := importList(t, s, "?skip_unchanged=true", list); out.Changed != 1 {
+		t.Errorf("got %+v, want the rack to change back", out.Rows)
 	}
 }
 
@@ -225,11 +304,36 @@ func TestReplacingAnAddressNeedsConfirmation(t *testing.T) {
 	}
 }
 
+// Scripts have always been able to give an installed machine its first static address.
+func TestOnlyNetBoxNeedsConfirmationToReplaceADHCPAddress(t *testing.T) {
+	t.Parallel()
+	const mac = "52:54:00:00:00:02"
+	node, s := newEmptyServer(t)
+	for _, command := range []fleet.Body{
+		fleet.PutNode{Node: fleet.Node{ID: "n9", Name: "n9"}},
+		fleet.ClaimPool{NodeID: "n9", Network: "10.20.0.0/24", First: "10.20.0.100", Last: "10.20.0.199"},
+		fleet.ReportMachine{NewID: "m-1", BootID: "b-1", SessionHash: "s-1", MAC: mac, IP: "10.20.0.100",
+			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eno2", MAC: mac, Boot: true}}}},
+	} {
+		if _, err := node.Cluster.Propose(t.Context(), command); err != nil {
+			t.Fatal(err)
+		}
+	}
+	importList(t, s, "?adopt=true", "name,mac\ndb-1,"+mac)
+	netBox := listOfNetBox(t, &netboxmock.Server{Devices: []netboxmock.Device{{ID: 1, Name: "db-1", Status: "active", Role: "Server",
+		PrimaryIP4: "10.20.0.5/24", Interfaces: []netboxmock.Interface{{Name: "eno2", MAC: mac, Addresses: []string{"10.20.0.5/24"}}}}}})
+	answer(t, s, "POST", "/api/v1/machines/import", netBox, http.StatusConflict)
+	if out := importList(t, s, "", "mac,ip\n"+mac+",10.20.0.5/24"); out.Changed != 1 {
+		t.Errorf("got %+v, want a change", out.Rows)
+	}
+}
+
 func TestTenThousandNetBoxDevices(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	t.Parallel()
+	var lists []string
 	for version, token := range map[string]string{"4.0": netboxmock.TokenV1, "4.6": netboxmock.TokenV2} {
 		mock := &netboxmock.Server{Version: version, Devices: netboxmock.Servers(10_000)}
 		requests, status := 0, http.StatusInternalServerError
@@ -249,31 +353,24 @@ func TestTenThousandNetBoxDevices(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s: %d requests, %d bytes", version, requests, len(list))
-		_, s := newEmptyServer(t)
-		if out := importList(t, s, "", list); out.Added != 10_000 {
-			t.Errorf("%s: got %d added, and first %+v", version, out.Added, out.Rows[0])
-		}
+		lists = append(lists, list)
+	}
+	if lists[0] != lists[1] {
+		t.Error("the two versions gave different lists")
+	}
+	_, s := newEmptyServer(t)
+	if out := importList(t, s, "", lists[0]); out.Added != 10_000 {
+		t.Errorf("got %d added, and first %+v", out.Added, out.Rows[0])
 	}
 }
 
-// BenchmarkNetBox measures the CLI's part, including the mock's work, and the node's part of a first and a second run.
+// BenchmarkNetBox measures the node's part of a first and a second run. BenchmarkFetch in hostlist/netbox has the CLI's.
 func BenchmarkNetBox(b *testing.B) {
 	for _, devices := range []int{1000, 10_000} {
-		mock := &netboxmock.Server{Devices: netboxmock.Servers(devices)}
-		var list string
-		b.Run(fmt.Sprint("fetch/", devices), func(b *testing.B) {
-			b.ReportAllocs()
-			for b.Loop() {
-				list = listOfNetBox(b, mock)
-			}
-		})
-		if list == "" { // the fetch was not selected
-			continue
-		}
+		list := listOfNetBox(b, &netboxmock.Server{Devices: netboxmock.Servers(devices)})
 		var s *api.Server
 		send := func(b *testing.B) {
-			if w := call(s, "POST", "/api/v1/machines/import", list, "Content-Type", "text/csv"); w.Code != http.StatusOK {
+			if w := call(s, "POST", "/api/v1/machines/import?skip_unchanged=true", list, "Content-Type", "text/csv"); w.Code != http.StatusOK {
 				b.Fatal(w.Body)
 			}
 		}

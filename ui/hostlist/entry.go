@@ -1,7 +1,6 @@
 package hostlist
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -130,8 +129,8 @@ func (w *walker) walk(n node, at place) {
 		for _, item := range n.children {
 			w.walk(item, at)
 		}
-	case at.inner == "tags" && n.get("slug").text != "": // NetBox, whose CSV exports have only the name
-		w.walk(node{text: cmp.Or(n.get("name").text, n.get("slug").text)}, at)
+	case at.inner == "tags" && n.get("slug").text != "":
+		w.walk(node{text: netBoxTag(n.get("name").text, n.get("slug").text)}, at)
 	default:
 		w.walkKeys(n, at)
 	}

@@ -152,16 +152,12 @@ type Options struct {
 	isDelivery bool // see ReadDelivery
 }
 
-func newReader(o Options) *reader {
-	return &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords, isDelivery: o.isDelivery, hostNamed: o.HostNamed,
-		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
-		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
-}
-
 // ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
 // that nothing can be used. It is a *ColumnsError if the list has columns that could be mapped.
 func ReadWith(data []byte, o Options) (*List, error) {
-	r := newReader(o)
+	r := &reader{unknownAsLabels: o.UnknownAsLabels, takesPasswords: o.Passwords, isDelivery: o.isDelivery, hostNamed: o.HostNamed,
+		columns: map[string]column{}, assumed: map[string]column{}, rules: map[string]*rule{}, examples: map[string]example{},
+		usual: map[string]column{}, guessed: map[string]string{}, isLeftOut: map[string]bool{}, passwords: map[string]bool{}, passwordLabels: map[string]bool{}}
 	if err := r.parseMapping(o.Columns); err != nil {
 		return nil, err
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// NetBox's CSV exports, JSON exports and API responses are all read as ordinary lists (columns.go, interfaces.go).
-// This file has the rules that apply only to NetBox.
+// NetBox's CSV and JSON exports are read as ordinary lists (columns.go, interfaces.go). This file has the rules that
+// apply only to NetBox. netbox_api.go applies them to the API's objects.
 
 // netBoxKind is the type of object in a row from NetBox. It is empty for any other row.
 type netBoxKind string
@@ -149,8 +149,7 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 		return
 	}
 
-	nicType := strings.ToLower(value(c.nicType))
-	row.nic.isVirtual = slices.Contains([]string{"virtual", "bridge", "lag", "link aggregation group (lag)"}, nicType)
+	row.nic.isVirtual = isVirtualType(value(c.nicType))
 	row.nic.bond = cmp.Or(row.nic.bond, strings.ToLower(cmp.Or(value(c.parent), value(c.bridge))))
 	primaryMAC, err := parseMAC(value(c.primaryMAC))
 	if err == nil && slices.Contains(row.MACs, primaryMAC) {
@@ -161,6 +160,19 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	} else if r.hostNamed != nil && r.meaning(c.ips).field == "address" {
 		row.preferAddresses(r.hostNamed(row.Name), splitList(value(c.ips)))
 	}
+}
+
+func isVirtualType(nicType string) bool {
+	return slices.Contains([]string{"virtual", "bridge", "lag", "link aggregation group (lag)"}, strings.ToLower(nicType))
+}
+
+// netBoxTag returns the text of a tag's label. The name comes first, because CSV exports have no slug. A name in
+// another script than Latin would make an invalid label.
+func netBoxTag(name, slug string) string {
+	if labelKey(name) == "" {
+		return slug
+	}
+	return name
 }
 
 // preferAddresses finds a device's primary and out-of-band addresses among those of an interface. Only the list of
@@ -182,9 +194,11 @@ func (r *Row) preferAddresses(device Host, addresses []string) {
 
 // dropBMCAsAddress handles the sites that make the BMC's address a device's primary IP. The OS must not get it.
 func (r *Row) dropBMCAsAddress() {
-	if same(r.IP(), r.BMC) {
-		r.Warnings = append(r.Warnings, "the primary IP address was skipped because it belongs to the BMC")
-		r.Address = ""
+	for _, address := range []*string{&r.Address, &r.Address6} {
+		if same(Host{Address: *address}.IP(), r.BMC) {
+			r.Warnings = append(r.Warnings, "the primary IP address was skipped because it belongs to the BMC")
+			*address = ""
+		}
 	}
 }
 

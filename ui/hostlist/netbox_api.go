@@ -4,58 +4,68 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// NetBoxList turns devices from NetBox's API into a host list. It reads each device and its interfaces as their JSON
-// exports would be read, and writes only the result, because the responses for a large fleet far exceed MaxBytes.
+// NetBoxDevice is a device as NetBox's API returns it.
+type NetBoxDevice struct {
+	ID                         int
+	Name, Serial               string
+	AssetTag                   string `json:"asset_tag"`
+	Status                     struct{ Value string }
+	Role, Site, Location, Rack struct{ Name string }
+	Position                   json.Number
+	Tags                       []struct{ Name, Slug string }
+	PrimaryIP4                 struct{ Address string } `json:"primary_ip4"`
+	PrimaryIP6                 struct{ Address string } `json:"primary_ip6"`
+	OutOfBandIP                struct{ Address string } `json:"oob_ip"`
+}
+
+// NetBoxInterface is an interface as NetBox's API returns it, with the IP addresses that are assigned to it.
+type NetBoxInterface struct {
+	ID                  int
+	Device              struct{ ID int }
+	Name                string
+	Type                struct{ Value string }
+	Enabled             bool
+	IsManagement        bool `json:"mgmt_only"`
+	LAG, Parent, Bridge struct{ Name string }
+	PrimaryMAC          string `json:"mac_address"`
+	MACs                []struct {
+		MAC string `json:"mac_address"`
+	} `json:"mac_addresses"`
+
+	Addresses []string `json:"-"`
+}
+
+// NetBoxList turns devices from NetBox's API into a host list, because the responses for a large fleet far exceed
+// MaxBytes. It refuses nothing, so that one bad device cannot stop the import of the others. The node checks each line.
 type NetBoxList struct {
 	// Devices describes the lines of the list, in order.
-	Devices []NetBoxDevice
+	Devices []NetBoxLine
 
-	text                bytes.Buffer
-	devices, interfaces *reader
+	text bytes.Buffer
 }
 
-// NetBoxDevice is what a line of a NetBoxList does not say about its device.
-type NetBoxDevice struct {
+// NetBoxLine is what a line of a NetBoxList does not say about its device.
+type NetBoxLine struct {
 	ID       int
 	Warnings []string
-}
-
-// NetBoxInterface is an interface as the API returns it, with the IP addresses that are assigned to it.
-type NetBoxInterface struct {
-	JSON      []byte
-	Addresses []string
-}
-
-// NewNetBoxList returns an empty list.
-func NewNetBoxList() *NetBoxList {
-	l := &NetBoxList{devices: newReader(Options{}), interfaces: newReader(Options{})}
-	l.devices.Format, l.interfaces.Format = "json", "json"
-	return l
 }
 
 // Bytes returns the list, with one JSON object per line.
 func (l *NetBoxList) Bytes() []byte { return l.text.Bytes() }
 
-// Add appends a device, given as the API returns it.
-func (l *NetBoxList) Add(id int, device []byte, interfaces []NetBoxInterface) error {
-	host, err := l.devices.readNetBoxObject(netBoxDevice, device)
-	if err != nil {
-		return fmt.Errorf("device %d: %w", id, err)
-	}
-	l.interfaces.hostNamed = func(string) Host { return host.Host }
-	rows := make([]Row, 0, len(interfaces))
-	for _, nic := range interfaces {
-		addresses := node{key: "ip_addresses", text: strings.Join(nic.Addresses, " ")}
-		row, err := l.interfaces.readNetBoxObject(netBoxInterface, nic.JSON, addresses)
-		if err != nil {
-			return fmt.Errorf("an interface of device %d: %w", id, err)
-		}
-		rows = append(rows, row)
+// Add appends a device.
+func (l *NetBoxList) Add(device NetBoxDevice, interfaces []NetBoxInterface) error {
+	host := device.row()
+	rows := make([]Row, len(interfaces))
+	for i, nic := range interfaces {
+		rows[i] = nic.row(&host)
 	}
 	if len(rows) > 0 {
 		nics := joined(rows)
@@ -63,34 +73,73 @@ func (l *NetBoxList) Add(id int, device []byte, interfaces []NetBoxInterface) er
 		host.Warnings = append(host.Warnings, nics.Warnings...)
 		host.dropBMCAsAddress()
 	}
-
-	status := host.Labels["status"]
-	delete(host.Labels, "status")
-	l.Devices = append(l.Devices, NetBoxDevice{ID: id, Warnings: host.Warnings})
+	delete(host.Labels, "status") // from a tag
+	l.Devices = append(l.Devices, NetBoxLine{ID: device.ID, Warnings: host.Warnings})
 	return json.NewEncoder(&l.text).Encode(struct {
 		Host
 		// As single values, these count less toward maxExpanded.
 		MACs   string `json:"macs,omitempty"`
 		Labels string `json:"labels,omitempty"`
 		Status string `json:"netbox_status"`
-	}{host.Host, strings.Join(host.MACs, " "), joinLabels(host.Labels), status})
+	}{host.Host, strings.Join(host.MACs, " "), joinLabels(host.Labels), device.Status.Value})
 }
 
-// readNetBoxObject reads one JSON object with some more keys, and keeps nothing of it.
-func (r *reader) readNetBoxObject(kind netBoxKind, data []byte, more ...node) (Row, error) {
-	r.Rows, r.expanded, r.nameless = r.Rows[:0], 0, 0
-	object, err := (&jsonParser{reader: r, text: string(data), line: 1}).value(0)
-	if err != nil {
-		return Row{}, err
+func (d NetBoxDevice) row() Row {
+	row := Row{Name: d.Name, Serial: d.Serial, Address: d.PrimaryIP4.Address, Address6: d.PrimaryIP6.Address,
+		BMC: Host{Address: d.OutOfBandIP.Address}.IP()}
+	labels := map[string]string{"site": d.Site.Name, "location": d.Location.Name, "rack": d.Rack.Name, "role": d.Role.Name,
+		"unit": strings.TrimSuffix(d.Position.String(), ".0"), "asset-tag": d.AssetTag}
+	for key, value := range labels {
+		if trim(value) != "" {
+			row.label(key, trim(value))
+		}
 	}
-	object.children = append(object.children, more...)
-	r.readEntry(object, "")
-	if len(r.Rows) != 1 || r.Rows[0].netBox != kind {
-		return Row{}, cmp.Or(r.overLimit, errors.New("the response lacks fields that NetBox 4 has"))
+	for _, tag := range d.Tags {
+		if err := row.parseLabels(netBoxTag(tag.Name, tag.Slug)); err != nil {
+			row.Warnings = append(row.Warnings, fmt.Sprintf("tag %.60q was skipped: %v", tag.Name, err))
+		}
 	}
-	row := r.Rows[0]
-	if row.Problem != "" && r.nameless == 0 { // an interface may still identify a nameless device
-		return Row{}, fmt.Errorf("%s: %s", row.Column, row.Problem)
+	row.dropBMCAsAddress()
+	return row
+}
+
+// row returns the row that an export would have for the interface, and adds its warnings to the device.
+func (nic NetBoxInterface) row(device *Row) Row {
+	row := Row{netBox: netBoxInterface}
+	row.nic.name = strings.ToLower(nic.Name)
+	row.nic.bond = strings.ToLower(cmp.Or(nic.LAG.Name, nic.Parent.Name, nic.Bridge.Name))
+	row.nic.isVirtual = isVirtualType(nic.Type.Value)
+	if !nic.Enabled {
+		return row
 	}
-	return row, nil
+	for _, address := range nic.Addresses {
+		prefix, _ := netip.ParsePrefix(address) // an invalid address fits neither case
+		switch ip := prefix.Addr(); {
+		case ip.Is4():
+			row.Address = cmp.Or(row.Address, address)
+		case ip.Is6() && !ip.IsLinkLocalUnicast():
+			row.Address6 = cmp.Or(row.Address6, address)
+		}
+	}
+	row.preferAddresses(device.Host, nic.Addresses)
+	if nic.IsManagement || row.nic.primary.BMC != "" || bmcCard.MatchString(row.nic.name) {
+		row.readAsBMC()
+		return row
+	}
+	macs := []string{nic.PrimaryMAC}
+	if nic.PrimaryMAC == "" {
+		macs = nil
+		for _, other := range nic.MACs {
+			macs = append(macs, other.MAC)
+		}
+	}
+	for _, text := range macs {
+		mac, err := wire.ParseMAC(text)
+		if err != nil {
+			device.Warnings = append(device.Warnings, fmt.Sprintf("a MAC of interface %.60q was skipped: %v", nic.Name, err))
+			continue
+		}
+		row.MACs = append(row.MACs, mac)
+	}
+	return row
 }

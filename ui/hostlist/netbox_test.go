@@ -1,6 +1,7 @@
 package hostlist
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ var netBoxLists = []listCase{
 		"a [] 10.0.0.5/24 10.9.0.5 rack=R7 status=planned unit=7", ""},
 	{"a BMC's address as the primary IP", "Name,Status,Serial number,Rack face,OOB IP,IPv4 Address\na,Active,S,,10.9.0.5/24,10.9.0.5/24",
 		"a [] 10.9.0.5 status=active", "belongs to the BMC"},
+	{"a tag without Latin letters", `[{"name": "a", "tags": [{"name": "生产", "slug": "prod"}]}]`, "a [] prod=true", ""},
 	{"a position in JSON", `[{"name": "a", "position": 7.0}, {"name": "b", "position": 8.5}]`, "a [] unit=7; b [] unit=8.5", ""},
 	{"asset tags and namesakes", netBoxNICHeader + "e1,a (T (1)),True,,False,M1,,,x\ne1,a (T2),True,,False,M2,,,\ne2,a (T (1)),True,,False,M3,,,",
 		"a [M1 M3] asset-tag=T (1); a [M2] asset-tag=T2", ""},
@@ -39,7 +41,7 @@ func TestNetBoxExports(t *testing.T) {
 const (
 	netBoxDeviceJSON = `{"name": "a", "serial": "S", "status": {"value": "active"}, "tags": [{"name": "A b", "slug": "c"}],
 		"primary_ip4": {"address": "10.0.0.5/24"}}`
-	netBoxInterfaceJSON = `{"name": "e1", "device": {"id": 1, "name": "a"}, "mgmt_only": false, "lag": {"name": "b"}, "mac_address": null,
+	netBoxInterfaceJSON = `{"name": "e1", "device": {"id": 1, "name": "a"}, "enabled": true, "mgmt_only": false, "lag": {"name": "b"}, "mac_address": null,
 		"mac_addresses": [{"mac_address": "52:54:00:00:00:01"}]}`
 )
 
@@ -56,10 +58,16 @@ func FuzzNetBoxList(f *testing.F) {
 	f.Add(netBoxDeviceJSON, netBoxInterfaceJSON, netBoxInterfaceJSON, "10.1.0.5/24 10.0.0.5/24 2001:db8::5/64")
 	f.Add(netBoxInterfaceJSON, netBoxDeviceJSON, "null", "")
 	f.Fuzz(func(t *testing.T, device, first, second, addresses string) {
-		l := NewNetBoxList()
-		interfaces := []NetBoxInterface{{JSON: []byte(first)}, {JSON: []byte(second), Addresses: strings.Fields(addresses)}}
-		if l.Add(1, []byte(device), interfaces) != nil {
-			return
+		var d NetBoxDevice
+		interfaces := []NetBoxInterface{{}, {Addresses: strings.Fields(addresses)}}
+		for text, into := range map[*string]any{&device: &d, &first: &interfaces[0], &second: &interfaces[1]} {
+			if json.Unmarshal([]byte(*text), into) != nil {
+				return
+			}
+		}
+		l := &NetBoxList{}
+		if err := l.Add(d, interfaces); err != nil {
+			t.Fatal(err)
 		}
 		list, err := ReadWith(l.Bytes(), Options{})
 		if err != nil || len(list.Rows) != 1 || list.Rows[0].Line != 1 || !list.Rows[0].IsFromNetBox() {

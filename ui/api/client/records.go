@@ -27,6 +27,8 @@ type ImportOptions struct {
 	Columns                        []string // each as THEIRS=ours
 
 	Rename bool // rows may rename machines that somebody has named, and replace IP addresses
+
+	SkipUnchanged bool // a list that changes nothing is not written to the cluster's log
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.
@@ -35,6 +37,9 @@ func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOpt
 	q["column"] = o.Columns
 	if o.Rename {
 		q.Set("rename", "true")
+	}
+	if o.SkipUnchanged {
+		q.Set("skip_unchanged", "true")
 	}
 	if o.Adopt {
 		q.Set("adopt", "true")

@@ -3,13 +3,13 @@
 package netbox
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -30,11 +30,12 @@ const (
 // tokenText also matches the header value that NetBox shows for a new token.
 var tokenText = lazyregexp.New(`^(?:(?:Token|Bearer) +)?([!-~]+)$`)
 
-// Client reads from one NetBox.
+// Client reads from one NetBox. It is not safe for concurrent use.
 type Client struct {
 	api   *url.URL
 	token string
 	http  *http.Client
+	body  bytes.Buffer // of the latest response
 }
 
 // NewClient returns a client for the NetBox at address. If roots is nil, it trusts the system's CAs.
@@ -67,9 +68,20 @@ func NewClient(address, token string, roots *x509.CertPool) (*Client, error) {
 }
 
 // page is one response to a request for a list. Its "next" link is not used, because a proxy can falsify it.
-type page struct {
+type page[T any] struct {
 	Count   *int
-	Results []json.RawMessage
+	Results []T
+}
+
+func getPage[T any](ctx context.Context, c *Client, path string, query url.Values) (p page[T], err error) {
+	if err := c.get(ctx, path, query); err != nil {
+		return p, err
+	}
+	if json.Unmarshal(c.body.Bytes(), &p) != nil || p.Count == nil || p.Results == nil {
+		return p, fmt.Errorf("%s: the response is not a list of NetBox 4; check the URL, and that no login page is in front of the API",
+			c.api.JoinPath(path))
+	}
+	return p, nil
 }
 
 // statusError is a response other than 200.
@@ -83,26 +95,26 @@ func (e *statusError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s %s", e.status, http.StatusText(e.status), e.detail))
 }
 
-// get requests a page, and retries while NetBox or its proxy limits the request rate.
-func (c *Client) get(ctx context.Context, path string, query url.Values) (page, error) {
+// get reads a response into c.body, and retries while NetBox or its proxy limits the request rate.
+func (c *Client) get(ctx context.Context, path string, query url.Values) error {
 	for attempt := 1; ; attempt++ {
-		p, err := c.getOnce(ctx, path, query)
+		err := c.getOnce(ctx, path, query)
 		if err == nil {
-			return p, nil
+			return nil
 		}
 		err = fmt.Errorf("%s: %w", c.api.JoinPath(path), err)
 		refusal, ok := errors.AsType[*statusError](err)
 		if !ok || refusal.status != http.StatusTooManyRequests {
-			return page{}, err
+			return err
 		}
 		wait := retryWait(refusal.retryAfter, attempt)
 		if attempt == maxAttempts || wait > maxRetryWait {
-			return page{}, fmt.Errorf("%w; try again later", err)
+			return fmt.Errorf("%w; try again later", err)
 		}
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
-			return page{}, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }
@@ -117,10 +129,10 @@ func retryWait(retryAfter string, attempt int) time.Duration {
 	return time.Second << attempt
 }
 
-func (c *Client) getOnce(ctx context.Context, path string, query url.Values) (p page, err error) {
+func (c *Client) getOnce(ctx context.Context, path string, query url.Values) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.api.JoinPath(path).String()+"?"+query.Encode(), nil)
 	if err != nil {
-		return p, err
+		return err
 	}
 	scheme := "Token "
 	if strings.HasPrefix(c.token, "nbt_") {
@@ -130,20 +142,17 @@ func (c *Client) getOnce(ctx context.Context, path string, query url.Values) (p 
 	req.Header.Set("Accept", "application/json")
 	res, err := c.http.Do(req)
 	if err != nil {
-		return p, errors.Unwrap(err) // without the long URL
+		return errors.Unwrap(err) // without the long URL
 	}
 	defer func() { _ = res.Body.Close() }()
-	body, err := io.ReadAll(http.MaxBytesReader(nil, res.Body, maxResponse))
-	if err != nil {
-		return p, fmt.Errorf("cannot read the response: %w", err)
+	c.body.Reset()
+	if _, err := c.body.ReadFrom(http.MaxBytesReader(nil, res.Body, maxResponse)); err != nil {
+		return fmt.Errorf("cannot read the response: %w", err)
 	}
 	if res.StatusCode != http.StatusOK {
-		return p, &statusError{res.StatusCode, c.explain(res, body), res.Header.Get("Retry-After")}
+		return &statusError{res.StatusCode, c.explain(res, c.body.Bytes()), res.Header.Get("Retry-After")}
 	}
-	if json.Unmarshal(body, &p) != nil || p.Count == nil || p.Results == nil {
-		return p, errors.New("the response is not a NetBox list; check the URL, and that no login page is in front of the API")
-	}
-	return p, nil
+	return nil
 }
 
 // explain returns NetBox's own message for an error response, and what to do about it.

@@ -2,7 +2,6 @@ package netbox
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -42,14 +41,10 @@ func (e *IgnoredFilterError) Error() string {
 		"use a filter of NetBox's device API, such as role, site, status, tag or rack_id", e.Name)
 }
 
-// object is a device, interface or IP address, with the fields that join them.
-type object struct {
+type ipAddress struct {
 	ID          int
-	Device      struct{ ID int }
 	Address     string
 	InterfaceID int `json:"assigned_object_id"`
-
-	raw []byte
 }
 
 // Fetch returns all devices that match the filters, or an error if any request fails.
@@ -58,21 +53,21 @@ func (c *Client) Fetch(ctx context.Context, filters url.Values) (*hostlist.NetBo
 	if err := c.checkFilters(ctx, filters); err != nil {
 		return nil, err
 	}
-	devices, err := c.list(ctx, devicesPath, filters, deviceFields)
+	devices, err := listAll(ctx, c, devicesPath, filters, deviceFields, func(d hostlist.NetBoxDevice) int { return d.ID })
 	if err != nil {
 		return nil, err
 	}
 	if len(devices) == 0 {
 		return nil, errors.New("no device matches the filters; check them, and the permissions of the token's user")
 	}
-	list := hostlist.NewNetBoxList()
+	list := &hostlist.NetBoxList{}
 	for batch := range slices.Chunk(devices, devicesPerRequest) {
 		interfaces, err := c.interfacesOf(ctx, batch)
 		if err != nil {
 			return nil, err
 		}
 		for _, device := range batch {
-			if err := list.Add(device.ID, device.raw, interfaces[device.ID]); err != nil {
+			if err := list.Add(device, interfaces[device.ID]); err != nil {
 				return nil, err
 			}
 		}
@@ -81,16 +76,16 @@ func (c *Client) Fetch(ctx context.Context, filters url.Values) (*hostlist.NetBo
 }
 
 // interfacesOf returns interfaces by device ID.
-func (c *Client) interfacesOf(ctx context.Context, devices []object) (map[int][]hostlist.NetBoxInterface, error) {
+func (c *Client) interfacesOf(ctx context.Context, devices []hostlist.NetBoxDevice) (map[int][]hostlist.NetBoxInterface, error) {
 	filter := url.Values{}
 	for _, device := range devices {
 		filter.Add("device_id", strconv.Itoa(device.ID))
 	}
-	interfaces, err := c.list(ctx, interfacesPath, filter, interfaceFields)
+	interfaces, err := listAll(ctx, c, interfacesPath, filter, interfaceFields, func(i hostlist.NetBoxInterface) int { return i.ID })
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := c.list(ctx, addressesPath, filter, addressFields)
+	addresses, err := listAll(ctx, c, addressesPath, filter, addressFields, func(a ipAddress) int { return a.ID })
 	if err != nil {
 		return nil, err
 	}
@@ -100,44 +95,38 @@ func (c *Client) interfacesOf(ctx context.Context, devices []object) (map[int][]
 	}
 	byDevice := map[int][]hostlist.NetBoxInterface{}
 	for _, nic := range interfaces {
-		joined := hostlist.NetBoxInterface{JSON: nic.raw, Addresses: byInterface[nic.ID]}
-		byDevice[nic.Device.ID] = append(byDevice[nic.Device.ID], joined)
+		nic.Addresses = byInterface[nic.ID]
+		byDevice[nic.Device.ID] = append(byDevice[nic.Device.ID], nic)
 	}
 	return byDevice, nil
 }
 
-// list reads all pages. Each page starts with the last object of the previous one, which proves that no deletion has
-// shifted an object into the part that was already read.
-func (c *Client) list(ctx context.Context, path string, filters url.Values, fields string) ([]object, error) {
+// listAll reads all pages. Each page starts with the last object of the previous one, which proves that no deletion
+// has shifted an object into the part that was already read.
+func listAll[T any](ctx context.Context, c *Client, path string, filters url.Values, fields string, idOf func(T) int) ([]T, error) {
 	query := queryFor(filters, fields, pageSize)
-	var all []object
+	var all []T
 	total := 0
 	for {
 		offset := max(len(all)-1, 0)
 		query.Set("offset", strconv.Itoa(offset))
-		p, err := c.get(ctx, path, query)
+		p, err := getPage[T](ctx, c, path, query)
 		if err != nil {
 			return nil, err
 		}
 		if *p.Count > maxObjects {
 			return nil, fmt.Errorf("%s has more than %d matches; add a filter", path, maxObjects)
 		}
-		objects := make([]object, len(p.Results))
-		for i, raw := range p.Results {
-			objects[i].raw = raw
-			if json.Unmarshal(raw, &objects[i]) != nil {
-				return nil, fmt.Errorf("%s returned an invalid object; check that the URL is that of NetBox 4", path)
-			}
-		}
+		objects := p.Results
 		if len(all) > 0 {
-			if *p.Count != total || len(objects) < 2 || objects[0].ID != all[offset].ID {
+			if *p.Count != total || len(objects) < 2 || idOf(objects[0]) != idOf(all[offset]) {
 				return nil, fmt.Errorf("%s: %w", path, ErrChanged)
 			}
 			objects = objects[1:]
 		}
 		total = *p.Count
 		for _, o := range objects {
-			if len(all) > 0 && o.ID <= all[len(all)-1].ID {
+			if len(all) > 0 && idOf(o) <= idOf(all[len(all)-1]) {
 				return nil, fmt.Errorf("%s: %w", path, ErrChanged)
 			}
 			all = append(all, o)
@@ -204,7 +193,7 @@ func (c *Client) checkFilter(ctx context.Context, name string, values []string, 
 }
 
 func (c *Client) countDevices(ctx context.Context, filters url.Values) (int, error) {
-	p, err := c.get(ctx, devicesPath, queryFor(filters, "id", 1))
+	p, err := getPage[struct{}](ctx, c, devicesPath, queryFor(filters, "id", 1))
 	if err != nil {
 		return 0, err
 	}

@@ -21,13 +21,13 @@ import (
 	"github.com/lpmos/lpmos/ui/hostlist/netbox"
 )
 
-func serve(t *testing.T, h http.Handler) string {
+func serve(t testing.TB, h http.Handler) string {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	return server.URL
 }
 
-func fetch(t *testing.T, address, token, filters string) (*hostlist.NetBoxList, error) {
+func fetch(t testing.TB, address, token, filters string) (*hostlist.NetBoxList, error) {
 	t.Helper()
 	c, err := netbox.NewClient(address, token, nil)
 	if err != nil {
