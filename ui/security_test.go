@@ -809,6 +809,9 @@ func TestEmptyBodies(t *testing.T) {
 			if path == "/api/v1/machines/import" && body == "[]" {
 				continue // a valid list, of no hosts
 			}
+			if path == "/api/v1/machines/lookup" && body == "{}" {
+				continue // a valid request, for the shared names and label keys alone
+			}
 			res := h.ask(method, path, body, "Cookie", anna, "Content-Type", "application/json", "From", fmt.Sprintf("198.51.100.%d:1", tried%250))
 			tried++
 			if res.StatusCode < 400 || res.StatusCode > 499 {

@@ -25,7 +25,7 @@ func TestEachCardIsWoken(t *testing.T) {
 	}
 	_ = expectError(t, wakeUp(), "setup", "requires the machine's MAC")
 	target.MACs = []string{"52:54:00:61:62:63", "52:54:00:78:79:7a"}
-	_ = expectError(t, wakeUp(), KindUnreachable, "no boot network")
+	_ = expectError(t, wakeUp(), KindUnreachable, "no IPv4 boot network")
 	target.Broadcasts = []netip.Addr{to.Addr()}
 	must(t, wakeUp())
 
