@@ -184,7 +184,7 @@ func (w *FastBootWatcher) plannedAddresses(m *fleet.Machine, installedAt netip.A
 		return nil
 	}
 	at := planner.AddressesOf(t.Plan, m.Inventory.NICs, m.AgentMAC)
-	if at.AsAgent && installedAt.Is4() { // DHCPv4 does not give it the agent's IPv6 address
+	if at.AsAgent && !installedAt.Is6() { // DHCPv4 does not give it the agent's IPv6 address
 		return append(at.Static, installedAt)
 	}
 	return at.Static

@@ -2,7 +2,6 @@ package powercmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,11 +9,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
@@ -276,7 +273,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
 // refusal does not stop the others.
 func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, isAnswered func(types.Power) bool, start func(id string) error) (err error) {
-	results, err := startEach(cmd.Context(), all, start)
+	results, err := startEach(all, start)
 	if err == nil && wait {
 		err = awaitEach(cmd, c, results, isAnswered)
 	}
@@ -300,36 +297,20 @@ func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Ma
 	return err
 }
 
-// startsAtOnce is how many requests are in flight, so that a rack does not wait one round trip per machine.
-const startsAtOnce = 16
-
-// startEach sends no further request after an error that is not one machine's refusal.
-func startEach(ctx context.Context, all []types.Machine, start func(id string) error) ([]powerResult, error) {
+// startEach goes in order, so that after an error that is not one machine's refusal, it is clear which were switched.
+func startEach(all []types.Machine, start func(id string) error) ([]powerResult, error) {
 	refusals := []int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}
 	results := make([]powerResult, len(all))
-	var done atomic.Int64
-	group, stopped := errgroup.WithContext(ctx)
-	group.SetLimit(startsAtOnce)
 	for i, m := range all {
 		results[i] = powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
-		group.Go(func() error {
-			if stopped.Err() != nil {
-				return stopped.Err()
-			}
-			switch err := start(m.ID); {
-			case err == nil:
-				results[i].Doing = "requested"
-			case slices.Contains(refusals, client.StatusOf(err)):
-				results[i].Problem = err.Error()
-			default:
-				return fmt.Errorf("%s: %w", m.Name, err)
-			}
-			done.Add(1)
-			return nil
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return nil, fmt.Errorf("stopped after %d of %s: %w", done.Load(), plain.Count(len(all), "machine"), err)
+		switch err := start(m.ID); {
+		case err == nil:
+			results[i].Doing = "requested"
+		case slices.Contains(refusals, client.StatusOf(err)):
+			results[i].Problem = err.Error()
+		default:
+			return nil, fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, plain.Count(len(all), "machine"), err)
+		}
 	}
 	return results, nil
 }

@@ -119,9 +119,12 @@ func (c *Client) SelectMachines(ctx context.Context, filter string) ([]types.Mac
 	}
 }
 
+// lookupPath only reads, although it takes a POST.
+const lookupPath = "machines/lookup"
+
 // LookUpMachines finds the machines for many names, ranges and ID prefixes.
 func (c *Client) LookUpMachines(ctx context.Context, lookup types.MachineLookup) (types.MachineMatches, error) {
-	return call[types.MachineMatches](ctx, c, http.MethodPost, "machines/lookup", nil, lookup)
+	return call[types.MachineMatches](ctx, c, http.MethodPost, lookupPath, nil, lookup)
 }
 
 // WhyNoMachine says why a filter matches no machine. It is empty if one does.

@@ -88,8 +88,8 @@ func StatusOf(err error) int {
 var ErrResultUnknown = errors.New("the result is unknown, so check it before you try again")
 
 // lostResponse adds ErrResultUnknown to an error, unless the request only reads.
-func lostResponse(method string, err error) error {
-	if method == http.MethodGet {
+func lostResponse(method, path string, err error) error {
+	if method == http.MethodGet || path == lookupPath {
 		return err
 	}
 	return fmt.Errorf("%w; %w", err, ErrResultUnknown)
@@ -127,7 +127,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	defer res.Body.Close()
 	answer, err := c.readAll(res.Body)
 	if err != nil {
-		return lostResponse(method, err)
+		return lostResponse(method, path, err)
 	}
 	if out == nil {
 		return nil
@@ -158,7 +158,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	announceSize(req, body)
 	res, err := c.http.Do(req)
 	if err != nil && sent.Load() {
-		return nil, lostResponse(method, fmt.Errorf("no response from node %s: %w", c.name, err))
+		return nil, lostResponse(method, path, fmt.Errorf("no response from node %s: %w", c.name, err))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach node %s: %w", c.name, err)
@@ -176,7 +176,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	if err := json.Unmarshal(answer, &e.Problem); err != nil {
 		e.Detail = fmt.Sprintf("node %s returned %s", c.name, res.Status)
 		if res.StatusCode == http.StatusBadGateway || res.StatusCode == http.StatusGatewayTimeout { // from a proxy
-			return nil, lostResponse(method, e)
+			return nil, lostResponse(method, path, e)
 		}
 	}
 	return nil, e

@@ -28,10 +28,14 @@ type Fleet struct {
 // maxOverlap limits the work for ranges that repeat each other's names.
 const maxOverlap = 10
 
-// LookUp resolves each distinct word. It fails only if the ranges are too large together.
+// maxPrefixes limits the work for shortened IDs, each of which is compared with every machine.
+const maxPrefixes = 1000
+
+// LookUp resolves each distinct word. It fails only if the words are too much work together.
 func (f Fleet) LookUp(words []string) (found types.MachineMatches, _ error) {
 	found.SharedNames, found.LabelKeys = f.vocabulary()
-	seen, inRanges, expanded := map[string]bool{}, map[string]bool{}, 0
+	seen, inRanges := map[string]bool{}, map[string]bool{}
+	expanded, prefixes := 0, 0
 	for _, word := range words {
 		if seen[word] {
 			continue
@@ -50,6 +54,9 @@ func (f Fleet) LookUp(words []string) (found types.MachineMatches, _ error) {
 				inRanges[name] = true
 			}
 			expanded += len(names)
+			if err != nil { // it may have done as much work as for the largest range
+				expanded += namerange.MaxNames
+			}
 			if len(inRanges) > namerange.MaxNames || expanded > maxOverlap*namerange.MaxNames {
 				return found, types.NewProblem(http.StatusBadRequest,
 					fmt.Sprintf("the ranges have more than %d names in total; use fewer or smaller ranges", namerange.MaxNames))
@@ -59,6 +66,11 @@ func (f Fleet) LookUp(words []string) (found types.MachineMatches, _ error) {
 				match.Machines, err = f.findAll(names)
 			}
 		case IsIDPrefix(word, "m-"):
+			prefixes++
+			if prefixes > maxPrefixes {
+				return found, types.NewProblem(http.StatusBadRequest,
+					fmt.Sprintf("more than %d machines are given by a shortened or unknown ID; use whole IDs or names", maxPrefixes))
+			}
 			match.Machines, err = f.byPrefix(word)
 		case wire.MeansMAC(word):
 			if _, invalid := wire.ParseMAC(word); invalid != nil {
