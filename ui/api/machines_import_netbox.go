@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
@@ -56,7 +56,7 @@ func (s *Server) completeNetBoxRow(row *hostlist.Row, hasNamesake bool) {
 	named := s.machineNamed(row.Name)
 	// In NetBox, a name is unique only within a site and tenant.
 	isAmbiguous := hasNamesake || (named != nil && isOtherDevice(named, *row))
-	if isAmbiguous && len(row.MACs) == 0 && (row.Serial == "" || wire.Placeholder(row.Serial)) {
+	if isAmbiguous && len(row.MACs) == 0 && (row.Serial == "" || quirks.Placeholder(row.Serial)) {
 		row.Problem = "the name may belong to another device, at another site or with another asset tag; " +
 			"give this device a serial number or MAC address in NetBox"
 		return
