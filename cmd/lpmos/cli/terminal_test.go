@@ -12,7 +12,7 @@ import (
 
 func TestNobodyWaitsForAnAnswerAfterAnInterrupt(t *testing.T) {
 	silent, w := io.Pipe()
-	defer w.Close()
+	defer func() { _ = w.Close() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := ReadLine(ctx, silent); !errors.Is(err, context.Canceled) {
@@ -36,7 +36,7 @@ func TestNoTerminal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer null.Close()
+	defer func() { _ = null.Close() }()
 	for _, f := range []any{null, new(bytes.Buffer), nil} {
 		if IsTerminal(f) {
 			t.Errorf("%v was taken for a terminal", f)
