@@ -170,14 +170,14 @@ lint:
 	@$(IN_ROOT) .ci/lint
 
 ## run the tests that use browsers, QEMU and third-party software (resumable)
-## RUN=Mirror or FULL_DEBIAN=skip|only selects tests
+## RUN=Mirror, QEMU=skip|only or FULL_DEBIAN=skip|only selects tests
 test-system: build/tools/tofu
-	@$(IN_SYSTEM) $(TIER) -make "$(TEST_INPUTS)" -full-debian "$(FULL_DEBIAN)" system
+	@$(IN_SYSTEM) $(TIER) -make "$(TEST_INPUTS)" -full-debian "$(FULL_DEBIAN)" -qemu "$(QEMU)" system
 
 ## list the system tests that have no pass on the current source (no root required)
-## RUN and FULL_DEBIAN select tests
+## RUN, QEMU and FULL_DEBIAN select tests
 test-status:
-	@$(TIER) -list -full-debian "$(FULL_DEBIAN)" system
+	@$(TIER) -list -full-debian "$(FULL_DEBIAN)" -qemu "$(QEMU)" system
 
 # The test's log has the result in its lines that start with "test-image| ".
 ## install IMAGE (a catalog name, URL or file) in QEMU, log in, reboot, log in again

@@ -4,4 +4,5 @@ package appliance
 
 import "testing"
 
+//tier:no-qemu
 func TestThousandsOfSlowSocketsAreCut(t *testing.T) { slowSockets(t, 20, 25) }

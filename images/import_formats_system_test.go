@@ -4,4 +4,5 @@ package images
 
 import "testing"
 
+//tier:no-qemu
 func TestImportTakesEveryFormOfSeveralChunks(t *testing.T) { importEveryForm(t, true) }

@@ -257,6 +257,8 @@ var dhcpClients = []clientTool{
 
 // TestClientTable runs common clients against this server and, on request, writes the results to
 // netboot/CLIENTS.md.
+//
+//tier:no-qemu
 func TestClientTable(t *testing.T) {
 	testkit.Slow(t)
 	file := *clientTable

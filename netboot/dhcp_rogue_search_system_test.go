@@ -13,6 +13,8 @@ import (
 
 // Only a DISCOVER holds up another server and its machines. So this node does not begin with one, and
 // sends none once it knows the server, which real ones let it do by answering its INFORM.
+//
+//tier:no-qemu
 func TestNobodyWaitsForTheSearch(t *testing.T) {
 	testkit.Slow(t)
 	long, err := time.ParseDuration(orDefault(os.Getenv(besideEnv), "4s"))

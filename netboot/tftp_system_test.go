@@ -17,6 +17,8 @@ import (
 
 // On a wire that silently drops long frames, a real client fails once,
 // the timeline says why, and the next time it gets its file.
+//
+//tier:no-qemu
 func TestTFTPWireOfShortFrames(t *testing.T) {
 	testkit.Slow(t)
 	testkit.Need(t, "busybox")

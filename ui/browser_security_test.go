@@ -51,6 +51,8 @@ func hostile(t *testing.T, h *house, met http.Handler, saw any, env string, args
 }
 
 // Data a machine reports is shown verbatim and never executed.
+//
+//tier:no-qemu
 func TestStoredXSSInChromium(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
@@ -89,6 +91,8 @@ func TestStoredXSSInChromium(t *testing.T) {
 
 // Foreign pages open in the same browser change nothing, read nothing and
 // open no socket: another port, another site, and a name that leads here.
+//
+//tier:no-qemu
 func TestHostilePagesInChromium(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

@@ -36,6 +36,8 @@ var script = flag.String("script", "", "arguments of node, which runs in ui/e2e,
 
 // TestDashboardInChromium runs each e2e/NAME.test.mjs as the subtest NAME, against nodes in memory: the
 // real handlers and rules over apitest. The scripts start and control the nodes through e2e/node.mjs.
+//
+//tier:no-qemu
 func TestDashboardInChromium(t *testing.T) {
 	t.Parallel()
 	testkit.ReadsManual(t) // in manual.test.mjs
@@ -55,6 +57,7 @@ func TestDashboardInChromium(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestSigningInWithChromium(t *testing.T) {
 	t.Parallel()
 	testkit.Made(t, "bin/lpmos")
@@ -62,6 +65,7 @@ func TestSigningInWithChromium(t *testing.T) {
 	runTests(t, "signin")
 }
 
+//tier:no-qemu
 func TestSingleSignOnInChromium(t *testing.T) {
 	t.Parallel()
 	testkit.Made(t, "bin/lpmos")
@@ -69,6 +73,7 @@ func TestSingleSignOnInChromium(t *testing.T) {
 	runTests(t, "sso")
 }
 
+//tier:no-qemu
 func TestDownloadsAndCommandsInChromium(t *testing.T) {
 	t.Parallel()
 	testkit.Made(t, "bin/lpmos")
@@ -77,6 +82,8 @@ func TestDownloadsAndCommandsInChromium(t *testing.T) {
 }
 
 // The main journeys work in a second browser too.
+//
+//tier:no-qemu
 func TestDashboardInFirefox(t *testing.T) {
 	testkit.Made(t, "bin/lpmos") // for signin
 	needToDrive(t, "/usr/bin/firefox-esr")

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
+//tier:no-qemu
 func TestTheSeedReachesTheRootOfBothHalvesOfAMirror(t *testing.T) {
 	testkit.NeedRoot(t)
 	testkit.Need(t, "sgdisk", "mkfs.ext4", "mkfs.xfs", "python3")

@@ -88,6 +88,7 @@ func (d dying) WriteAt(p []byte, off int64) (int, error) {
 	}
 }
 
+//tier:no-qemu
 func TestIgnitionSurvivesAnInterruptionAtEveryWrite(t *testing.T) {
 	const builtIn = `{"ignition":{"version":"3.1.0"}}`
 	first := ""
@@ -125,6 +126,7 @@ func TestIgnitionSurvivesAnInterruptionAtEveryWrite(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestIgnitionFollowsNoLinkOutOfTheImage(t *testing.T) {
 	outside := t.TempDir()
 	d := newIgnitionDisk(t, func(dir string) error { return os.Symlink(outside, dir+"/ignition") })

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
+//tier:no-qemu
 func TestCombinedUserDataTakesEffect(t *testing.T) {
 	testkit.Guests(t, 1)
 	guests := map[string]guest{"Debian 12": {release: "bookworm"}, "Debian 13": {release: "trixie"}}
@@ -23,6 +24,8 @@ func TestCombinedUserDataTakesEffect(t *testing.T) {
 }
 
 // The node calls Preset.Add for every install. The install repeats one of the preset's files, which must run once.
+//
+//tier:no-qemu
 func TestUserDataOfPresetAndInstallTakesEffect(t *testing.T) {
 	testkit.Guests(t, 1)
 	combine := func(files ...cloudinit.File) string {

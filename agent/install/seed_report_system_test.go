@@ -173,7 +173,10 @@ var firstBootCases = []struct {
 		userData: "runcmd: [touch /etc/cloud/cloud-init.disabled]\npower_state: {mode: reboot}"},
 }
 
+//tier:no-qemu
 func TestFirstBootReportsOnDebian12(t *testing.T) { testFirstBootReports(t, "bookworm") }
+
+//tier:no-qemu
 func TestFirstBootReportsOnDebian13(t *testing.T) { testFirstBootReports(t, "trixie") }
 
 func testFirstBootReports(t *testing.T, release string) {

@@ -39,8 +39,10 @@ func buildClient(t *testing.T, system, arch string) string {
 	return file
 }
 
+//tier:no-qemu
 func TestTheClientForMacOSCompiles(t *testing.T) { buildClient(t, "darwin", "arm64") }
 
+//tier:no-qemu
 func TestTheClientForWindowsWorksWithANode(t *testing.T) {
 	testkit.NeedRoot(t)
 	testkit.Need(t, "mmdebstrap", "xorriso")

@@ -33,6 +33,8 @@ func plannedRack() (devices []netboxmock.Device) {
 }
 
 // It runs the first commands of docs/netbox.md against the mock and simulated machines.
+//
+//tier:no-qemu
 func TestInstallARackThatIsPlannedInNetBox(t *testing.T) {
 	testkit.ReadsManual(t)
 	testkit.Need(t, "ip", "ssh-keygen")

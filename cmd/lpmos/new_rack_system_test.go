@@ -13,6 +13,8 @@ import (
 )
 
 // It runs only the commands of docs/new-rack.md, in the way that TestTheTutorial describes.
+//
+//tier:no-qemu
 func TestFromThePalletToALogin(t *testing.T) {
 	testkit.ReadsManual(t)
 	testkit.Need(t, "ip", "ssh-keygen")

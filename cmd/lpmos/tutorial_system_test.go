@@ -28,6 +28,8 @@ exec /usr/bin/env -i PATH=/usr/sbin:/usr/bin HOME=/root NO_COLOR=1 /bin/sh -c "$
 
 // The tests' own Debian has every tool, so it hides dependencies that the page does not name. This one has
 // only apt, the .deb and the page's packages.
+//
+//tier:no-qemu
 func TestTheTutorialFromTheDebInAMinimalDebian(t *testing.T) {
 	testkit.ReadsManual(t)
 	testkit.NeedRoot(t)

@@ -24,6 +24,7 @@ function linux {
 }
 `
 
+//tier:no-qemu
 func TestGRUBItselfAgreesOnItsLanguage(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "grub-emu")

@@ -17,6 +17,8 @@ import (
 )
 
 // Each built-in file passes the validators of its format, for each network, with keys and without.
+//
+//tier:no-qemu
 func TestValidatorsAcceptTheBuiltInAnswers(t *testing.T) {
 	testkit.Need(t, "cloud-init", "/lib/netplan/generate", "/usr/bin/python3", "shellcheck")
 	otherVariable := regexp.MustCompile(`\{\{[\w:.]+\}\}`)

@@ -9,6 +9,8 @@ import (
 )
 
 // Fedora's cloud image has its root, /boot and /var as subvolumes. The host's kernel needs btrfs.
+//
+//tier:no-qemu
 func TestPackagesReachTheSubvolumesOfBtrfs(t *testing.T) {
 	dir := runnable(t, smallDebian.with(contents{
 		"etc/os-release": "ID=fedora\n", "boot/loader/entries/a.conf": "options root=LABEL=f rootflags=subvol=root\n",

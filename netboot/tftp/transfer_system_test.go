@@ -12,6 +12,8 @@ import (
 )
 
 // A file of more than 65535 blocks, whose numbers begin again at 0, arrives whole.
+//
+//tier:no-qemu
 func TestMoreBlocksThanNumbers(t *testing.T) {
 	t.Parallel()
 	long := make([]byte, 66_000*8)

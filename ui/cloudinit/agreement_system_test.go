@@ -16,16 +16,19 @@ import (
 
 var mutations = flag.Int("mutations", 1000, "how many mutated files each comparison takes")
 
+//tier:no-qemu
 func TestManyVerdictsAgreeWithNetplan(t *testing.T) {
 	t.Parallel()
 	compareWithNetplan(t, mutated(goodFiles(t, "networks.txtar"), *mutations))
 }
 
+//tier:no-qemu
 func TestManyVerdictsAgreeWithPyYAML(t *testing.T) {
 	t.Parallel()
 	compareWithPyYAML(t, mutated(goodFiles(t, "userdata.txtar"), *mutations))
 }
 
+//tier:no-qemu
 func TestNetplansOwnExamples(t *testing.T) {
 	t.Parallel()
 	examples := netplanExamples(t)
@@ -39,6 +42,8 @@ func TestNetplansOwnExamples(t *testing.T) {
 }
 
 // TestNetplanKnowsOurKeys tries every key and word of the table, since mutations meet only some of them.
+//
+//tier:no-qemu
 func TestNetplanKnowsOurKeys(t *testing.T) {
 	t.Parallel()
 	var texts []string

@@ -42,6 +42,7 @@ func askCloudInit(t *testing.T, question string, texts [][]byte) (outcomes []out
 	return outcomes
 }
 
+//tier:no-qemu
 func TestWarningsAgreeWithCloudInit(t *testing.T) {
 	t.Parallel()
 	cases := useCases()
@@ -67,6 +68,7 @@ func TestWarningsAgreeWithCloudInit(t *testing.T) {
 	t.Logf("%d files, of which cloud-init discards or garbles %d", len(cases), bad)
 }
 
+//tier:no-qemu
 func TestRequiredVariablesAgreeWithCloudInit(t *testing.T) {
 	t.Parallel()
 	var texts [][]byte
@@ -82,6 +84,7 @@ func TestRequiredVariablesAgreeWithCloudInit(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestPrintedVariablesAgreeWithCloudInit(t *testing.T) {
 	t.Parallel()
 	var texts [][]byte
@@ -98,6 +101,7 @@ func TestPrintedVariablesAgreeWithCloudInit(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestSyntaxErrorsAgreeWithJinja(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*seed, 0))

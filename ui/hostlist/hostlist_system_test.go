@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
+//tier:no-qemu
 func TestOtherProgramsReadTheExports(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ format, before, after, command, want string }{
@@ -41,6 +42,7 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestBINDLoadsTheDNSExports(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "named-checkzone")
@@ -83,6 +85,7 @@ func TestBINDLoadsTheDNSExports(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestTheLongestListComesBack(t *testing.T) {
 	hosts := make([]Host, maxHosts)
 	for i := range hosts {
@@ -99,6 +102,7 @@ func TestTheLongestListComesBack(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestLongNestedLists(t *testing.T) {
 	for _, c := range []struct{ start, host string }{
 		{"workers:\n", "- name: n%d\n  nics: [{mac: '%s'}]\n"},
@@ -116,6 +120,7 @@ func TestLongNestedLists(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestCellsSurviveASpreadsheet(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "soffice")
@@ -146,6 +151,7 @@ func TestCellsSurviveASpreadsheet(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestLimits(t *testing.T) {
 	aliases := "a: &a " + strings.Repeat("x", 30_000) + "\nb: &b [" + strings.Repeat("*a,", 500) + "]\nhosts:\n" + strings.Repeat("- disk: *b\n", 1000)
 	for _, c := range []listCase{

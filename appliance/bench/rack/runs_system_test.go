@@ -10,6 +10,8 @@ import (
 )
 
 // On links without a cap the node deals runs of chunks, and machines pass them on to each other.
+//
+//tier:no-qemu
 func TestMachinesFetchRunsFromEachOther(t *testing.T) {
 	const machines, chunks, noiseEach = 4, 96, 1 << 20
 	binary := needRack(t)

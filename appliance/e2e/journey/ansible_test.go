@@ -40,6 +40,7 @@ resource "lpmos_machine" "web" {
 }
 `
 
+//tier:no-qemu
 func TestAnsibleLogsInByTheManualsRecipe(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "ansible", "ssh", "ssh-keygen", "busybox")

@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestARackInTheBrowser(t *testing.T) {
 	needBrowser(t)
 	d := newDelivery(t)
@@ -39,6 +40,7 @@ func TestARackInTheBrowser(t *testing.T) {
 	check()
 }
 
+//tier:no-qemu
 func TestASystemThatIsSwitchedOffIsNoticed(t *testing.T) {
 	t.Parallel()
 	d := newRack(t, lab.Options{Simulated: true})

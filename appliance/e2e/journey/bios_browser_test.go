@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestBIOSSettingsInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

@@ -23,6 +23,8 @@ import (
 const loopbackPassword = "c4lvin&hobbes"
 
 // Four BMCs fail at once, each in its own way, and the page says how. With -v it prints how long that took.
+//
+//tier:no-qemu
 func TestBMCFaultsInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

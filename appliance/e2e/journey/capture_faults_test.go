@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
+//tier:no-qemu
 func TestCaptureLeavesNothingBehindWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	golden, tiny := goldenFiles(t), tinyImage(t)

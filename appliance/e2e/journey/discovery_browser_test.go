@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

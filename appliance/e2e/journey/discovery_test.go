@@ -23,6 +23,8 @@ import (
 
 // Forty machines that are off and unknown are installed with three lines typed at the prompts: the password,
 // and a confirmation each for the table and the install. Half-way, two pairs of BMCs swap addresses.
+//
+//tier:no-qemu
 func TestARackIsInstalledFromItsBMCs(t *testing.T) {
 	t.Parallel()
 	const machines, network = 40, "10.79.0.0/26"

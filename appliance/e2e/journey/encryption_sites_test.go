@@ -14,6 +14,8 @@ import (
 )
 
 // The machines are simulated, and the leader is at another site.
+//
+//tier:no-qemu
 func TestEncryptedMachinesInAPoolAndInTheBrowserAcrossSites(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

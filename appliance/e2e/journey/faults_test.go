@@ -144,6 +144,8 @@ var nodeFaults = []nodeFault{
 
 // TestSingleNodeFaults checks that after any one fault, a node serves what it still can, and names the rest with a fix
 // that works.
+//
+//tier:no-qemu
 func TestSingleNodeFaults(t *testing.T) {
 	binary := thisBuild(t)
 	var rows errgroup.Group
@@ -163,6 +165,8 @@ func TestSingleNodeFaults(t *testing.T) {
 }
 
 // TestSingleNodeFaultsUnderSystemd repeats the network faults within the limits of the packaged unit.
+//
+//tier:no-qemu
 func TestSingleNodeFaultsUnderSystemd(t *testing.T) {
 	needDebian(t)
 	packagesOf(t, "last")

@@ -24,6 +24,8 @@ import (
 
 // TestGoInstall installs the last commit as a Go user would, and deletes the clone. The node then builds
 // its boot image with the environment that sudo leaves, gives up root and installs machines.
+//
+//tier:no-qemu
 func TestGoInstall(t *testing.T) {
 	testkit.NeedRoot(t)
 	testkit.Need(t, "git", "gcc")

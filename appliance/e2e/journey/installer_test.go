@@ -22,6 +22,8 @@ func (r *installerRack) rollOutArgs(more ...string) []string {
 }
 
 // Once installed, the simulated machines boot their disks first, so each reinstall needs the BMC for two network boots.
+//
+//tier:no-qemu
 func TestInstallersAreRolledOutTwoAtATime(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -60,6 +62,8 @@ func TestInstallersAreRolledOutTwoAtATime(t *testing.T) {
 }
 
 // The node's timeout for a first boot is fixed, so this test is idle for 12 minutes.
+//
+//tier:no-qemu
 func TestAnInstallerThatNeverReportsStopsARollout(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRack(t, oneNode, 12)
@@ -82,6 +86,7 @@ func TestAnInstallerThatNeverReportsStopsARollout(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestKillingTheLeaderStartsNoInstallerTwice(t *testing.T) {
 	t.Parallel()
 	inState := func(status wire.Status) func(*installerRack) bool {
@@ -148,6 +153,7 @@ func (r *installerRack) startOver(machine int) {
 	r.until(id, "comes up", cameUp)
 }
 
+//tier:no-qemu
 func TestAFailedInstallerIsRetried(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRack(t, oneNode, 1)
@@ -170,6 +176,7 @@ func (r *installerRack) wantRefusal(flag string, args ...string) {
 	}
 }
 
+//tier:no-qemu
 func TestAnInstallerAndASecondUsedDisk(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRack(t, oneNode, 1, "--disks", "ssd:99M,hdd:64M:used")
@@ -215,6 +222,8 @@ func (r *installerRack) wantSecondDiskAsOtherData() {
 
 // Without a BMC, nothing makes such a machine netboot after the agent's disk check. It must keep its OS, and the task
 // must not count as done, until a person has chosen the network again.
+//
+//tier:no-qemu
 func TestAnInstallerOnAMachineThatBootsItsDiskFirstWithoutABMC(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "ipmitool")
@@ -247,6 +256,8 @@ func TestAnInstallerOnAMachineThatBootsItsDiskFirstWithoutABMC(t *testing.T) {
 }
 
 // Until its OS reports, such a machine has install settings but does not count as installed.
+//
+//tier:no-qemu
 func TestAReinstallIsShownWhileItsInstallerRuns(t *testing.T) {
 	t.Parallel()
 	r := newInstallerRack(t, oneNode, 1)

@@ -14,10 +14,12 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestTwoHundredMachinesInstallOverIPv6WhileANodeIsKilled(t *testing.T) {
 	installFleetOverIPv6(t, 200)
 }
 
+//tier:no-qemu
 func TestASilentIPv6MachineHoldsARolloutAndIsAnOutage(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, lab.Options{Nodes: 3, Simulated: true, IPv6: true})

@@ -210,6 +210,7 @@ func (w *dhcpWorld) wantDifferent(clients ...*dhcpClient) {
 	}
 }
 
+//tier:no-qemu
 func TestLoneDHCPAfterAReplacementAndWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	w := newDHCPWorld(t)
@@ -245,6 +246,7 @@ func TestLoneDHCPAfterAReplacementAndWithoutQuorum(t *testing.T) {
 	second.renews()
 }
 
+//tier:no-qemu
 func TestLoneDHCPAfterARestore(t *testing.T) {
 	t.Parallel()
 	w := newDHCPWorld(t)
@@ -260,6 +262,7 @@ func TestLoneDHCPAfterARestore(t *testing.T) {
 	bmc.renews()
 }
 
+//tier:no-qemu
 func TestLoneDHCPAtTwoSitesWithOneSubnet(t *testing.T) {
 	t.Parallel()
 	w := newDHCPWorld(t)

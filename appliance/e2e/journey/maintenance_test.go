@@ -11,6 +11,8 @@ import (
 
 // Each node in turn is stopped, moved to another address and replaced, every time in the middle of
 // installs, twenty in all. All machines come up from their disks, and no write is lost.
+//
+//tier:no-qemu
 func TestInstallsDuringMaintenance(t *testing.T) {
 	t.Parallel()
 	isolated(t, func() {

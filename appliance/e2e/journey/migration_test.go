@@ -20,6 +20,8 @@ import (
 )
 
 // A real DHCP server answers 50 hosts, and then LPMOS does, with the import of that server's file.
+//
+//tier:no-qemu
 func TestMigrationKeepsDHCPResponses(t *testing.T) {
 	t.Parallel()
 	for _, server := range []struct{ program, args, file string }{

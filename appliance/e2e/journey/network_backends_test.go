@@ -49,6 +49,8 @@ var ipv6Route = regexp.MustCompile(`(?m)^.* via .*::.*\n`)
 
 // cloud-init reports success even if nothing applies what it wrote. So each prepared OS boots on the first-boot data of
 // a real install, in a network namespace of its own.
+//
+//tier:no-qemu
 func TestEveryNetworkBackendAppliesAStaticAddress(t *testing.T) {
 	t.Parallel()
 	releases := []string{"bookworm", "trixie"}

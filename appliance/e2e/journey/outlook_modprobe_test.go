@@ -21,6 +21,8 @@ import (
 
 // For Debian's full kernel and for its cloud kernel, 200 devices get the drivers that modprobe names, and the
 // verdict that follows.
+//
+//tier:no-qemu
 func TestVerdictOnDriversIsThatOfModprobe(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {

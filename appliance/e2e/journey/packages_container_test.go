@@ -133,6 +133,7 @@ func (c *container) wantIn(text string, want ...string) {
 	}
 }
 
+//tier:no-qemu
 func TestContainerGivesALeaseAndInstallsMachines(t *testing.T) {
 	testkit.Need(t, "udhcpc")
 	inContainer(t, func(c *container) {
@@ -163,6 +164,7 @@ func TestContainerGivesALeaseAndInstallsMachines(t *testing.T) {
 	})
 }
 
+//tier:no-qemu
 func TestContainerOfTheProgramAlone(t *testing.T) {
 	inContainer(t, func(c *container) {
 		c.must(os.RemoveAll(c.dir + "/bundle/rootfs/etc"))
@@ -192,6 +194,7 @@ func TestContainerOfTheProgramAlone(t *testing.T) {
 	})
 }
 
+//tier:no-qemu
 func TestContainerImageIsReproducibleAndInDockersFormatToo(t *testing.T) {
 	testkit.Need(t, "skopeo")
 	err := shell(`cd "$1"; name=localhost/lpmos:0.0.1

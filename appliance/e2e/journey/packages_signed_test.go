@@ -32,6 +32,7 @@ func newKeyring(t *testing.T) string {
 	return dir
 }
 
+//tier:no-qemu
 func TestSignedRepository(t *testing.T) {
 	needDebian(t)
 	packages := packagesOf(t, "last")
@@ -90,6 +91,7 @@ func (s *site) flipBit(path, after string) {
 	s.must(os.WriteFile(path, data, 0o644))
 }
 
+//tier:no-qemu
 func TestSignedReleaseTriesItsKeyFirst(t *testing.T) {
 	dir := newKeyring(t)
 	err := shell(`cd "$1"; gpg --armor --export >public.asc; echo words >text

@@ -29,6 +29,8 @@ const (
 
 // TestPackages takes one host through the life of each kind of package, as docs/install.md and
 // docs/upgrade.md describe it. Each part leaves the host clean for the next.
+//
+//tier:no-qemu
 func TestPackages(t *testing.T) {
 	needDebian(t)
 	packagesOf(t, "last")
@@ -185,6 +187,7 @@ func (d *debianRoot) nothingLeft() {
 	}
 }
 
+//tier:no-qemu
 func TestPackagesSortInTheOrderOfCommits(t *testing.T) {
 	described := []string{"1a2b3c4", "v0.4.0", "v0.4.0+dev", "v0.4.0+20261230120545.ffffffff", "v0.4.0+20261231090000.11111111",
 		"v0.4.0+20261231090000.11111111.dirty", "v1.2.0-rc1", "v1.2.0-rc1-3-gffff", "v1.2.0-rc1+20270101000000.11111111",

@@ -4,6 +4,7 @@ package journey
 
 import "testing"
 
+//tier:no-qemu
 func TestCommandsSayWhatAPoolWillErase(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNode, 1)

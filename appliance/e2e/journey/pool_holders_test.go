@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

@@ -83,7 +83,10 @@ func (r *rack) expect(cmd *exec.Cmd, code int, texts ...string) {
 	}
 }
 
-func TestAPoolOnTheCommandLine(t *testing.T)            { poolOnTheCommandLine(t, oneNode) }
+//tier:no-qemu
+func TestAPoolOnTheCommandLine(t *testing.T) { poolOnTheCommandLine(t, oneNode) }
+
+//tier:no-qemu
 func TestAPoolOnTheCommandLineAcrossSites(t *testing.T) { poolOnTheCommandLine(t, threeSites) }
 
 func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
@@ -117,6 +120,7 @@ func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
 	r.expect(r.lpmos("pool", "show", "lab"), 0, r.simName(1))
 }
 
+//tier:no-qemu
 func TestAPoolInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
@@ -135,7 +139,10 @@ func TestAPoolInTheBrowser(t *testing.T) {
 	r.do(browser.Run())
 }
 
-func TestFiftyClientsShareAPoolOfTwenty(t *testing.T)            { fiftyShareTwenty(t, oneNetwork) }
+//tier:no-qemu
+func TestFiftyClientsShareAPoolOfTwenty(t *testing.T) { fiftyShareTwenty(t, oneNetwork) }
+
+//tier:no-qemu
 func TestFiftyClientsShareAPoolOfTwentyAcrossSites(t *testing.T) { fiftyShareTwenty(t, threeSites) }
 
 func fiftyShareTwenty(t *testing.T, layout lab.Options) {
@@ -188,7 +195,10 @@ func fiftyShareTwenty(t *testing.T, layout lab.Options) {
 	}
 }
 
-func TestTwentyRollPastALostLeader(t *testing.T)            { twentyRoll(t, oneNetwork) }
+//tier:no-qemu
+func TestTwentyRollPastALostLeader(t *testing.T) { twentyRoll(t, oneNetwork) }
+
+//tier:no-qemu
 func TestTwentyRollPastALostLeaderAcrossSites(t *testing.T) { twentyRoll(t, threeSites) }
 
 func twentyRoll(t *testing.T, layout lab.Options) {

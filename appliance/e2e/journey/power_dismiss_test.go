@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestARebootThatWasNotCarriedOutEnds(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNode, 1)

@@ -19,6 +19,8 @@ import (
 )
 
 // Debian's nginx and Caddy get the manual's recipes, with only their ports and files moved.
+//
+//tier:no-qemu
 func TestChromiumThroughTheManualsProxies(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestTwelveServersGetMirrorsInTheBrowser(t *testing.T) {
 	t.Parallel()
 	r := rackForRAIDBrowser(t, 12)
@@ -32,6 +33,7 @@ func TestTwelveServersGetMirrorsInTheBrowser(t *testing.T) {
 	r.awaitMatches("state=installed", 12)
 }
 
+//tier:no-qemu
 func TestBMCJobsInTheBrowser(t *testing.T) {
 	t.Parallel()
 	r := rackForRAIDBrowser(t, 3)

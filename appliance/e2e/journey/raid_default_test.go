@@ -12,6 +12,8 @@ import (
 )
 
 // With default settings, a discovered server is sent to its disks after a minute, although it has none.
+//
+//tier:no-qemu
 func TestServersWithoutVolumesGetMirrorsAfterTheirRelease(t *testing.T) {
 	t.Parallel()
 	const machines = 12

@@ -308,6 +308,8 @@ func asJSON(t *testing.T, v any) string {
 
 // A simulated machine is recorded through a node that its agent may not be waiting at. Copies of a server with
 // large disks are then installed and erased.
+//
+//tier:no-qemu
 func TestRecordedMachinesJoinTheRack(t *testing.T) {
 	r := newRack(t, lab.Options{Simulated: true, Nodes: 2, NodeConfig: holdsUsedMachines})
 	simulate := func(machines int, args ...string) (stop func()) {

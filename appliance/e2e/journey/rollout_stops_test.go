@@ -50,6 +50,7 @@ func (r *rack) runPrinted(line string) {
 	}
 }
 
+//tier:no-qemu
 func TestThePrintedCommandsContinueARollout(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNode, 5)

@@ -26,6 +26,7 @@ func (r *rack) userDataFile(behavior string) string {
 	return name
 }
 
+//tier:no-qemu
 func TestARolloutFollowsUserData(t *testing.T) {
 	t.Parallel()
 	for name, layout := range map[string]lab.Options{"one node": oneNode, "three nodes": oneNetwork} {
@@ -60,6 +61,7 @@ func TestARolloutFollowsUserData(t *testing.T) {
 	}
 }
 
+//tier:no-qemu
 func TestThePrintedAdviceCorrectsTheUserDataOfARollout(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNode, 3)
@@ -107,6 +109,7 @@ func (r *rack) wantOneAfterTheOther(b types.Batch) {
 	}
 }
 
+//tier:no-qemu
 func TestOpenTofuAndAllocateReportUserData(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 3)

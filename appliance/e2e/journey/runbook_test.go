@@ -29,6 +29,8 @@ var singleNodeSections = []string{"A full disk", "A damaged lease file", "A dama
 
 // The commands of docs/runbook.md run from top to bottom and print what the page shows. After each
 // section the cluster is whole, and it has lost nothing but what the page says.
+//
+//tier:no-qemu
 func TestTheRunbook(t *testing.T) {
 	t.Parallel()
 	testkit.ReadsManual(t)

@@ -19,6 +19,8 @@ import (
 // A simulated fleet goes the whole way on a real wire against the real program: firmware
 // of every kind, the agent's own code, two installs onto files; with packets lost, and
 // with one of three nodes killed half-way.
+//
+//tier:no-qemu
 func TestSimulatedFleet(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -79,6 +81,8 @@ func TestSimulatedFleet(t *testing.T) {
 }
 
 // A second fleet on a running rack installs other machines, and knows how many nodes the rack has.
+//
+//tier:no-qemu
 func TestSecondFleetOnOneRack(t *testing.T) {
 	t.Parallel()
 	r := emptyRack(t, lab.Options{Nodes: 3, Simulated: true})

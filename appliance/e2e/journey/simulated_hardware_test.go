@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestAPurgeEndsInACertificate(t *testing.T) {
 	t.Parallel()
 	layout := oneNode
@@ -26,6 +27,7 @@ func TestAPurgeEndsInACertificate(t *testing.T) {
 	r.expect(r.lpmos("machine", "certificate", m.ID), 0, "Purge")
 }
 
+//tier:no-qemu
 func TestAGracefulRebootOfAHungOSForcesThePowerOff(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNode, 1)

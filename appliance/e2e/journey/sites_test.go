@@ -15,11 +15,14 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+//tier:no-qemu
 func TestARackWithFaultyBMCsLosesItsLeaderAcrossSites(t *testing.T) {
 	faultyBMCsLoseTheirLeader(t, threeSites)
 }
 
 // Every site has a fleet at the same time. One command at the first site installs them all, and powers them off.
+//
+//tier:no-qemu
 func TestAFleetAtEverySite(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, lab.Options{Sites: 3, Simulated: true})
@@ -45,6 +48,8 @@ func TestAFleetAtEverySite(t *testing.T) {
 }
 
 // A discovery that is asked for at the first site finds the BMCs of the last, and they can then be switched.
+//
+//tier:no-qemu
 func TestBMCsAreDiscoveredAtAnotherSite(t *testing.T) {
 	t.Parallel()
 	r := emptyRack(t, lab.Options{Sites: 3, Simulated: true})
@@ -67,6 +72,8 @@ func TestBMCsAreDiscoveredAtAnotherSite(t *testing.T) {
 }
 
 // An install behind a slow WAN link leaves the disk alone until the whole image is at its site.
+//
+//tier:no-qemu
 func TestAnInstallWaitsForItsImageBehindASlowLink(t *testing.T) {
 	t.Parallel()
 	image := tinyImage(t)
@@ -113,6 +120,8 @@ func (r *rack) chunksAt(node string) (chunks int) {
 }
 
 // Machines boot and are installed at one site while the leader at another is killed.
+//
+//tier:no-qemu
 func TestASimulatedFleetLosesADistantLeader(t *testing.T) {
 	t.Parallel()
 	r := newRack(t, lab.Options{Sites: 3, Simulated: true})

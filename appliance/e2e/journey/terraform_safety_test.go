@@ -21,6 +21,8 @@ func untilIn(d time.Duration) string {
 }
 
 // The pool has one machine, so every check has to work while nothing is free.
+//
+//tier:no-qemu
 func TestOpenTofuChecksBeforeItErases(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 1)
@@ -71,6 +73,7 @@ func TestOpenTofuChecksBeforeItErases(t *testing.T) {
 	c.expect(tofuDestroy, 0, "1 destroyed")
 }
 
+//tier:no-qemu
 func TestOpenTofuTakesOverOnlyUnfinishedMachines(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 2)
@@ -97,6 +100,7 @@ func TestOpenTofuTakesOverOnlyUnfinishedMachines(t *testing.T) {
 	r.awaitMatches("is:free", 2)
 }
 
+//tier:no-qemu
 func TestOpenTofuRefreshShowsWhatHappened(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 2)
@@ -134,6 +138,7 @@ provider "lpmos" { nodes = terraform_data.nodes.output }
 	r.awaitMatches("is:free", 2)
 }
 
+//tier:no-qemu
 func TestOpenTofuUpgradesTheReleasedProvider(t *testing.T) {
 	t.Parallel()
 	r, token := tofuRack(t, oneNode, 2)
@@ -166,6 +171,7 @@ func TestOpenTofuUpgradesTheReleasedProvider(t *testing.T) {
 	live.expect(tofuDestroy, 0, "2 destroyed")
 }
 
+//tier:no-qemu
 func TestOpenTofuUsesAReleasedNode(t *testing.T) {
 	t.Parallel()
 	layout := oneNode

@@ -88,6 +88,7 @@ func (r *rack) certificates() (sanitized int) {
 	return sanitized
 }
 
+//tier:no-qemu
 func TestOpenTofuUsesAPool(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNetwork, 14)

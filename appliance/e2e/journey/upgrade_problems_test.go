@@ -28,6 +28,8 @@ import (
 
 // A cluster of the previous release has open problems, a paused rollout and a running install. Upgrading it node by
 // node loses nothing, reports no problem as cleared, and changes no machine's boot.
+//
+//tier:no-qemu
 func TestUpgradeWithOpenProblems(t *testing.T) {
 	t.Parallel()
 	old := releasedBuild(t, previousRelease(t))

@@ -38,6 +38,7 @@ func withEarlyCluster(t *testing.T, f func(l *load, old string)) {
 	})
 }
 
+//tier:no-qemu
 func TestStoppedUpgradeOfAllNodes(t *testing.T) {
 	withEarlyCluster(t, func(l *load, _ string) {
 		l.interrupt(l.hosts[2], syscall.SIGTERM, 1) // it misses the last writes
@@ -50,6 +51,7 @@ func TestStoppedUpgradeOfAllNodes(t *testing.T) {
 	})
 }
 
+//tier:no-qemu
 func TestStoppedUpgradeWithALostNode(t *testing.T) {
 	withEarlyCluster(t, func(l *load, _ string) {
 		audit := l.hosts[0].storedAudit()
@@ -64,6 +66,7 @@ func TestStoppedUpgradeWithALostNode(t *testing.T) {
 	})
 }
 
+//tier:no-qemu
 func TestStoppedUpgradeKeepsADeferredResult(t *testing.T) {
 	withEarlyCluster(t, func(l *load, _ string) {
 		first := l.hosts[0]
@@ -87,6 +90,7 @@ func TestStoppedUpgradeKeepsADeferredResult(t *testing.T) {
 	})
 }
 
+//tier:no-qemu
 func TestANodeThatWasUpgradedByMistake(t *testing.T) {
 	withEarlyCluster(t, func(l *load, old string) {
 		const guest, newcomer = "52:54:00:00:aa:02", "52:54:00:00:aa:03"

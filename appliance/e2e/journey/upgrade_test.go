@@ -34,6 +34,8 @@ func previousRelease(t *testing.T) string {
 // A cluster of the previous release is upgraded node by node, under writes, installs,
 // pool allocations and a rollout. On the way one node is killed and one goes back. LPMOS_UPGRADES
 // is the number of rounds; LPMOS_SEED repeats the choices of a round.
+//
+//tier:no-qemu
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := releasedBuild(t, previousRelease(t))

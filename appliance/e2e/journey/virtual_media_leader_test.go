@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//tier:no-qemu
 func TestVirtualMediaAcrossLeaderChanges(t *testing.T) {
 	t.Parallel()
 	r := lendingRack(t, oneNetwork, 1, "--firmware", "uefi")

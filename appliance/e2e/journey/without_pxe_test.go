@@ -101,8 +101,11 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	r.inGuest(m.MAC, key, "test ! -e old-system")
 }
 
+//tier:no-qemu
 func TestTwentyAreInstalledByVirtualMedia(t *testing.T) { installByVirtualMedia(t, oneNode, 20) }
-func TestVirtualMediaAcrossSites(t *testing.T)          { installByVirtualMedia(t, threeSites, 3) }
+
+//tier:no-qemu
+func TestVirtualMediaAcrossSites(t *testing.T) { installByVirtualMedia(t, threeSites, 3) }
 
 // Each BMC has another habit.
 func installByVirtualMedia(t *testing.T, layout lab.Options, machines int) {
@@ -134,6 +137,7 @@ func installByVirtualMedia(t *testing.T, layout lab.Options, machines int) {
 	}
 }
 
+//tier:no-qemu
 func TestAMediumInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)

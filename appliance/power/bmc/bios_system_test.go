@@ -11,6 +11,8 @@ import (
 )
 
 // Supermicro is left out, because sushy does not fall back to /Bios.
+//
+//tier:no-qemu
 func TestSushyStagesBIOSSettingsInTheSimulator(t *testing.T) {
 	testkit.Need(t, "/usr/lib/python3/dist-packages/sushy")
 	for vendor, name := range map[string]string{bmcsim.Dell: "PxeDev1EnDis", bmcsim.HPE: "Sriov", bmcsim.Lenovo: "Processors_HyperThreading"} {

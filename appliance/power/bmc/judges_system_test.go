@@ -27,6 +27,8 @@ type checks map[string]func()
 
 // TestJudges tries our client and our servers with other people's programs.
 // It rewrites the table in the file that LPMOS_BMC_TABLE names.
+//
+//tier:no-qemu
 func TestJudges(t *testing.T) {
 	t.Parallel()
 	testkit.Need(t, "ipmitool", "ipmi_sim", "redfishtool", "/usr/lib/python3/dist-packages/sushy")

@@ -39,6 +39,7 @@ func (r *rig) recordChanges(t *testing.T) <-chan string {
 	return changes
 }
 
+//tier:no-qemu
 func TestSushySendsWhatWeSendForAMedium(t *testing.T) {
 	for _, quirk := range []string{"", "media-image-only", "media-by-patch"} {
 		r, address := mediaRig(t, "media-at-manager "+quirk) // Debian's sushy looks only there

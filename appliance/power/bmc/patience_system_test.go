@@ -13,6 +13,8 @@ import (
 )
 
 // These cases use the real time limits. They only wait, so all run at once, whatever -parallel says.
+//
+//tier:no-qemu
 func TestRealTimeLimits(t *testing.T) {
 	t.Parallel()
 	var cases sync.WaitGroup

@@ -42,6 +42,21 @@ func TestTheFullDebianTestsAreAGroup(t *testing.T) {
 	expect(t, options{fullDebian: "only"}, true, "^1 tests to run.*; 0 have passed.*TestMirror")
 }
 
+func TestTheTestsWithoutQEMUAreAGroupAndCannotStartIt(t *testing.T) {
+	enterProject(t)
+	expect(t, options{qemu: "maybe"}, false, "QEMU is")
+	expect(t, options{qemu: "skip", fullDebian: "only"}, false, "QEMU=skip excludes every test")
+	expect(t, options{qemu: "only"}, true, "^1 tests to run.*TestMirror")
+
+	working := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(working, "qemu-system-x86_64"), []byte("#!/bin/sh\n"), 0o755))
+	t.Setenv("PATH", working+":"+os.Getenv("PATH"))
+	t.Setenv("MOOD", "boot")
+	expect(t, options{qemu: "skip"}, false, `^1 tests to run.*TestMoody +\w+ +FAILED`)
+	t.Setenv("MOOD", "")
+	expect(t, options{qemu: "skip"}, true, "^1 tests to run.*TestMoody")
+}
+
 func TestTheCopyFollowsTheWorkTreeAndKeepsWhatItHasBuilt(t *testing.T) {
 	enterProject(t)
 	linked := filepath.Join(t.TempDir(), "linked")

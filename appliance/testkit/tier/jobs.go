@@ -34,13 +34,17 @@ type job struct {
 	program
 	name       string
 	fullDebian bool
+	noQEMU     bool
 }
 
-// fullDebianMark is the comment line above a test that boots a full Debian in QEMU, which takes many minutes.
-const fullDebianMark = "//tier:full-debian"
+// A mark is a comment line above a test.
+const (
+	fullDebianMark = "//tier:full-debian" // it boots a full Debian in QEMU, which takes many minutes
+	noQEMUMark     = "//tier:no-qemu"     // it starts no virtual machine
+)
 
-func bootsFullDebian(f *ast.FuncDecl) bool {
-	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return c.Text == fullDebianMark })
+func hasMark(f *ast.FuncDecl, mark string) bool {
+	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return c.Text == mark })
 }
 
 func (j job) String() string { return j.dir + " " + j.name }
@@ -115,7 +119,10 @@ func functions(files map[string]bool, prefix string, k kind) (jobs []job, err er
 		for _, declaration := range parsed.Decls {
 			f, ok := declaration.(*ast.FuncDecl)
 			if ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, prefix) && f.Name.Name != "TestMain" {
-				jobs = append(jobs, job{program{filepath.Dir(file), k}, f.Name.Name, bootsFullDebian(f)})
+				jobs = append(jobs, job{
+					program: program{filepath.Dir(file), k}, name: f.Name.Name,
+					fullDebian: hasMark(f, fullDebianMark), noQEMU: hasMark(f, noQEMUMark),
+				})
 			}
 		}
 	}

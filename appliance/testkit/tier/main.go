@@ -33,7 +33,29 @@ type options struct {
 	list    bool   // run nothing, and list what has not passed
 
 	fullDebian string // "only" or "skip" selects by fullDebianMark
+	qemu       string // "only" or "skip" selects by the lack of noQEMUMark
 	targets    string // for make to build before the tests
+}
+
+// group is a set of tests that a variable of make selects or leaves out.
+type group struct {
+	variable string
+	choice   string // "only", "skip" or empty
+	contains func(job) bool
+}
+
+func (o options) groups() []group {
+	return []group{
+		{"FULL_DEBIAN", o.fullDebian, func(j job) bool { return j.fullDebian }},
+		{"QEMU", o.qemu, func(j job) bool { return !j.noQEMU }},
+	}
+}
+
+func (g group) excludes(j job) bool {
+	if g.contains(j) {
+		return g.choice == "skip"
+	}
+	return g.choice == "only"
 }
 
 func main() {
@@ -43,6 +65,7 @@ func main() {
 	flag.BoolVar(&o.check, "check", false, "run nothing, and fail unless every test has passed on this source")
 	flag.BoolVar(&o.list, "list", false, "run nothing, and list the tests that have not passed on this source")
 	flag.StringVar(&o.fullDebian, "full-debian", "", "\"only\" or \"skip\" the tests that boot a full Debian")
+	flag.StringVar(&o.qemu, "qemu", "", "\"only\" or \"skip\" the tests that need QEMU")
 	flag.StringVar(&o.targets, "make", "", "make targets to build before the tests")
 	flag.Parse()
 	o.tier = flag.Arg(0)
@@ -57,14 +80,17 @@ func main() {
 
 func run(ctx context.Context, o options, out io.Writer) error {
 	if o.tier != system && o.tier != soak || o.size < 1 {
-		return errors.New("usage: tier [-run SUBJECT] [-full-debian only|skip] [-size PERCENT] [-make TARGETS] [-check|-list] system|soak")
+		return errors.New("usage: tier [-run SUBJECT] [-full-debian only|skip] [-qemu only|skip] " +
+			"[-size PERCENT] [-make TARGETS] [-check|-list] system|soak")
 	}
 	subject, err := regexp.Compile("(?i)" + o.subject)
 	if err != nil {
 		return fmt.Errorf("RUN: %w", err)
 	}
-	if !slices.Contains([]string{"", "only", "skip"}, o.fullDebian) {
-		return fmt.Errorf("FULL_DEBIAN is %q; use only or skip", o.fullDebian)
+	for _, g := range o.groups() {
+		if !slices.Contains([]string{"", "only", "skip"}, g.choice) {
+			return fmt.Errorf("%s is %q; use only or skip", g.variable, g.choice)
+		}
 	}
 	tree, err := readWorkTree()
 	if err != nil {
@@ -85,11 +111,10 @@ func run(ctx context.Context, o options, out io.Writer) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("none of the %d tests of the tier %s matches %q", len(all), o.tier, o.subject)
 	}
-	if o.fullDebian != "" {
-		wanted := o.fullDebian == "only"
-		chosen = slices.DeleteFunc(chosen, func(j job) bool { return j.fullDebian != wanted })
+	for _, g := range o.groups() {
+		chosen = slices.DeleteFunc(chosen, g.excludes)
 		if len(chosen) == 0 {
-			return fmt.Errorf("FULL_DEBIAN=%s excludes every test that matches %q", o.fullDebian, o.subject)
+			return fmt.Errorf("%s=%s excludes every test that matches %q", g.variable, g.choice, o.subject)
 		}
 	}
 	rec, err := openRecord(o, tree)

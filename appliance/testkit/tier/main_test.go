@@ -14,11 +14,12 @@ const systemTests = `//go:build system
 
 package p
 
-import ("os"; "testing")
+import ("os"; "os/exec"; "testing")
 
 ` + fullDebianMark + `
 func TestMirror(t *testing.T) {}
 
+` + noQEMUMark + `
 func TestMoody(t *testing.T) {
 	switch os.Getenv("MOOD") {
 	case "fail":
@@ -27,6 +28,10 @@ func TestMoody(t *testing.T) {
 		t.Run("part", func(t *testing.T) { t.Skip() })
 	case "read":
 		t.Log("` + testkit.ManualMark + `")
+	case "boot":
+		if out, err := exec.Command("qemu-system-x86_64", "--version").CombinedOutput(); err != nil {
+			t.Fatalf("%s", out)
+		}
 	case "exit":
 		os.Exit(0)
 	case "edit":

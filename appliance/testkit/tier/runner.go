@@ -31,6 +31,8 @@ type runner struct {
 	options
 	record record
 
+	pathWithoutQEMU string
+
 	printing sync.Mutex
 	out      io.Writer
 }
@@ -60,6 +62,10 @@ func (r *runner) runAll(ctx context.Context, jobs []job) error {
 	if err := os.Chmod(dir, 0o755); err != nil {
 		return err
 	}
+	r.pathWithoutQEMU, err = hideQEMU(dir)
+	if err != nil {
+		return err
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(runtime.NumCPU() + 2) // some are usually waiting
 	builds := map[program]func() (string, error){}
@@ -72,6 +78,17 @@ func (r *runner) runAll(ctx context.Context, jobs []job) error {
 		group.Go(func() error { return r.runOne(ctx, j, built) })
 	}
 	return group.Wait()
+}
+
+// hideQEMU returns a PATH on which QEMU fails, so that a test cannot pass with a wrong noQEMUMark.
+func hideQEMU(dir string) (string, error) {
+	script := fmt.Sprintf("#!/bin/sh\necho 'this test needs QEMU; remove its line %s' >&2\nexit 1\n", noQEMUMark)
+	for _, name := range []string{"qemu-system-x86_64", "qemu-system-aarch64"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(script), 0o755); err != nil {
+			return "", err
+		}
+	}
+	return dir + ":" + os.Getenv("PATH"), nil
 }
 
 func (r *runner) build(ctx context.Context, p program, path string) error {
@@ -133,6 +150,9 @@ func (r *runner) execute(ctx context.Context, j job, path string, log *os.File) 
 	cmd := exec.CommandContext(ctx, path, append(args, "-test.v", "-test.timeout="+limits[r.tier].String())...)
 	cmd.Dir = j.dir
 	cmd.Env = append(cmd.Environ(), fmt.Sprint(testkit.SizeVariable, "=", r.size), "GORACE=atexit_sleep_ms=0")
+	if j.noQEMU {
+		cmd.Env = append(cmd.Env, "PATH="+r.pathWithoutQEMU)
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Run(); err != nil || j.kind == raced {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
+//tier:no-qemu
 func TestRenderersTakeACarriedNetwork(t *testing.T) { withEachCloudInit(t, takesACarriedNetwork) }
 
 func takesACarriedNetwork(t *testing.T, c cloudInit) {

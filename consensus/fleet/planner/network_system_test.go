@@ -179,6 +179,8 @@ func (c cloudInit) convert(t *testing.T, dirs ...string) {
 }
 
 // cloud-init converts random forms for each kind of system, and netplan takes what is meant for it.
+//
+//tier:no-qemu
 func TestRenderersTakeRandomForms(t *testing.T) { withEachCloudInit(t, takesRandomForms) }
 
 func takesRandomForms(t *testing.T, c cloudInit) {
@@ -354,6 +356,7 @@ func checkNetworkd(r rendered, l wire.Link) {
 	}
 }
 
+//tier:no-qemu
 func TestRenderersTakeIPv6(t *testing.T) { withEachCloudInit(t, takesIPv6) }
 
 func takesIPv6(t *testing.T, c cloudInit) {
@@ -376,6 +379,7 @@ func takesIPv6(t *testing.T, c cloudInit) {
 	}
 }
 
+//tier:no-qemu
 func TestRenderersTakeTheAgentsAddress(t *testing.T) { withEachCloudInit(t, takesTheAgentsAddress) }
 
 func takesTheAgentsAddress(t *testing.T, c cloudInit) {
@@ -422,6 +426,7 @@ func (c cloudInit) render(t *testing.T, config string) (dir string) {
 	return dir
 }
 
+//tier:no-qemu
 func TestRenderersTakeABridgeWithVariables(t *testing.T) { withEachCloudInit(t, takesABridge) }
 
 func takesABridge(t *testing.T, c cloudInit) {
@@ -441,6 +446,7 @@ func takesABridge(t *testing.T, c cloudInit) {
 	}
 }
 
+//tier:no-qemu
 func TestRenderersLoseNothingWithoutNetplansKeys(t *testing.T) {
 	withEachCloudInit(t, losesNothingWithoutNetplansKeys)
 }

@@ -15,6 +15,8 @@ import (
 )
 
 // Every driver of the list is known to the kernel, and two builds are equal.
+//
+//tier:no-qemu
 func TestSameInputSameBytes(t *testing.T) {
 	testkit.Slow(t)
 	cache := debian.Cache{Dir: filepath.Join(testkit.Repository(t), "build", "cache"), Log: t.Logf}
