@@ -2,7 +2,7 @@ package cli
 
 // Release is the number of the latest release. It is in the source because git tags do not reach every clone.
 // appliance/host/packaging/describe reads this line.
-const Release = "0.9.0"
+const Release = "0.10.0"
 
 // UnknownBuild is the version of a program that was built without any information about its commit.
 const UnknownBuild = "v" + Release + "+dev"
