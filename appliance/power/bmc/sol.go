@@ -110,6 +110,8 @@ func openConsole(ctx context.Context, t Target, p patience, check func(Driver) e
 		output:   make(chan []byte, 1024),
 		acks:     make(chan types.SOLPayloadPacket, 64),
 	}
+	// go-ipmi leaves the deadline of its last request on the socket. This fails only on a closed one, which receive reports.
+	_ = c.socket.SetWriteDeadline(time.Time{})
 	c.open, c.end = context.WithCancelCause(context.Background())
 	go c.run()
 	return c, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/bougou/go-ipmi/pkg/types"
 )
@@ -37,6 +38,44 @@ func TestTheConsoleCarriesEveryByteOnce(t *testing.T) {
 			})
 		})
 	}
+}
+
+// agingConn can let the time pass until its write deadline, if it has one.
+type agingConn struct {
+	net.Conn
+	hasWriteDeadline atomic.Bool
+}
+
+func (c *agingConn) SetDeadline(at time.Time) error {
+	return errors.Join(c.SetReadDeadline(at), c.SetWriteDeadline(at))
+}
+
+func (c *agingConn) SetWriteDeadline(at time.Time) error {
+	c.hasWriteDeadline.Store(!at.IsZero())
+	return c.Conn.SetWriteDeadline(at)
+}
+
+func (c *agingConn) age() error {
+	if !c.hasWriteDeadline.Load() {
+		return nil
+	}
+	return c.SetWriteDeadline(time.Now())
+}
+
+func TestTheConsoleOutlastsTheTimeoutsOfItsLogin(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, IPMI, "")
+	var socket *agingConn
+	r.target.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		socket = &agingConn{Conn: conn}
+		return socket, err
+	}
+	console, err := OpenConsole(t.Context(), r.target, anyMachine)
+	must(t, err)
+	must(t, socket.age())
+	expectEcho(t, console, "still there")
+	must(t, console.Close())
 }
 
 func TestABMCHasOneConsole(t *testing.T) {
