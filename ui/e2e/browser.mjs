@@ -1,6 +1,6 @@
 // The one way the tests start a browser: Debian's Chromium, headless, with nothing that
 // talks to the outside. With LPMOS_BROWSER=firefox it is Debian's Firefox, driven over WebDriver BiDi.
-import { chromium, firefox } from 'playwright-core';
+import { chromium } from 'playwright-core';
 
 const disabledFeatures = [
   // Even when headless, Chromium renders its toolbar as web pages in every context, which costs seconds of CPU time.
@@ -16,8 +16,12 @@ const disabledFeatures = [
 ];
 
 /** @param {string[]} [more] arguments of Chromium */
-export function launch(more = []) {
-  if (process.env.LPMOS_BROWSER === 'firefox') return firefox.launch({ channel: 'moz-firefox', executablePath: '/usr/bin/firefox-esr' });
+export async function launch(more = []) {
+  if (process.env.LPMOS_BROWSER === 'firefox') {
+    // Playwright 1.65 and later need emulation.setMediaFeaturesOverride, which Firefox ESR 153 lacks.
+    const { firefox } = await import('playwright-for-firefox');
+    return firefox.launch({ channel: 'moz-firefox', executablePath: '/usr/bin/firefox-esr' });
+  }
   return chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
     args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
