@@ -26,8 +26,9 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// A cluster of the previous release has open problems, a paused rollout and a running install. Upgrading it node by
-// node loses nothing, reports no problem as cleared, and changes no machine's boot.
+// A cluster of the previous release has open problems, a paused rollout, a running install, a pending installer boot
+// and a pending BIOS value. Upgrading it node by node loses nothing, reports no problem as cleared, changes no
+// machine's boot, and neither erases nor reboots any.
 //
 //tier:no-qemu
 func TestUpgradeWithOpenProblems(t *testing.T) {
@@ -37,19 +38,29 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 		s := newSite(t, old)
 		first, last := s.hosts[0], s.hosts[2]
 		events := s.receiveProblemEvents()
-		failing := s.openProblems()
+		failing, troubled := s.openProblems()
 		rollout := s.newPausedRollout()
 		running := s.newRestarted(3)
 		running.writes.hold()
 		running.install(first)
 		running.awaitHeldWrite()
-		macs := s.addBootCases()
+		s.addInstallerProfile()
+		notUpgraded := s.newPendingInstaller(7) // it shows what such a boot does without an upgrade
+		notUpgraded.finish()
+		installer, bios := s.newPendingInstaller(5), s.newPendingBIOSValue(6)
+		installed := s.newInstalled("", 4)
+		macs := s.addBootCases(installed)
 		boots := s.networkBoots(macs)
 		reported := []types.ProblemKind{types.ProblemBad, types.ProblemBMC, types.ProblemUnreachable, types.ProblemStalled}
 		for _, kind := range reported {
 			events.await(fleet.ProblemRaisedEvent, kind)
 		}
 		machines, audit := first.machineFacts(), first.storedAudit()
+		if machines[installer.mac].NextBoot == nil {
+			t.Fatalf("%s has no pending boot", installer.mac)
+		}
+		simulated := slices.Concat(troubled, rollout.waiting, []*restarted{running, installed, installer.restarted, bios.restarted})
+		effects := effectsOn(simulated)
 
 		for _, h := range s.hosts {
 			s.say("%s is upgraded", h.name)
@@ -60,6 +71,7 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 				h.lead()
 			}
 			rollout.wantPaused()
+			bios.wantPending()
 		}
 		// A leader that has just started clears nothing until it has had time to find each problem again. One problem
 		// ends before that leader sees it, so its event comes no earlier than a false one would.
@@ -89,6 +101,12 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 		if diff := cmp.Diff(boots, s.networkBoots(macs)); diff != "" {
 			t.Errorf("network boots have changed (-before +after):\n%s", diff)
 		}
+		if diff := cmp.Diff(effects, effectsOn(simulated)); diff != "" {
+			t.Errorf("the upgrade has touched machines (-before +after):\n%s", diff)
+		}
+		installer.finish()
+		installer.wantEffects(notUpgraded.effects())
+		bios.finish()
 		running.writes.release()
 		running.awaitTasks()
 		running.awaitUp(running.tasks(first)[0].ID)
@@ -102,8 +120,8 @@ func TestUpgradeWithOpenProblems(t *testing.T) {
 }
 
 // openProblems adds machines with a hung OS, failed user data, a wrong BMC password and a failing disk. It returns the
-// MAC of the last.
-func (s *site) openProblems() (failing string) {
+// MAC of the last, and the others.
+func (s *site) openProblems() (failing string, others []*restarted) {
 	s.Helper()
 	first := s.hosts[0]
 	for i, behavior := range []string{"hang=40s", "fail"} { // the OS must respond to a probe before it hangs
@@ -112,6 +130,7 @@ func (s *site) openProblems() (failing string) {
 			lpmos install %s --image tiny --user-data user-data --confirm 1`, behavior, m.mac))
 		m.ordered++
 		m.awaitTasks()
+		others = append(others, m)
 	}
 	locked := s.newRestarted(2)
 	out, _ := first.try("echo wrong | lpmos machine bmc " + locked.mac + " --user root --password-file /dev/stdin") // its test fails
@@ -132,7 +151,7 @@ func (s *site) openProblems() (failing string) {
 			s.Errorf("the machine with a failing disk: %v", err)
 		}
 	})
-	return <-macs
+	return <-macs, append(others, locked)
 }
 
 // newPausedRollout returns a rollout that is paused after the first of its two machines.
@@ -178,6 +197,7 @@ type machineFacts struct {
 	Installed             *fleet.Installed
 	Protected             bool
 	Problems              []types.ProblemKind
+	NextBoot              *types.NextBoot
 }
 
 // machineFacts returns the facts of every machine, by its first MAC.
@@ -188,6 +208,10 @@ func (h *host) machineFacts() map[string]machineFacts {
 	all := map[string]machineFacts{}
 	for _, m := range machines {
 		facts := machineFacts{ID: m.ID, Name: m.Name, TaskID: m.TaskID, BMC: m.BMC, Phase: m.Phase, Record: m.Record, Installed: m.Installed, Protected: m.Protected}
+		if m.NextBoot != nil {
+			facts.NextBoot = m.NextBoot
+			facts.NextBoot.Waits = "" // display text
+		}
 		for _, p := range m.Problems {
 			// The machines of addBootCases stall, because they never run what they have fetched, and a restart takes that off the list.
 			if p.Kind != types.ProblemStalled {
@@ -215,12 +239,9 @@ func (h *host) wantAuditSinceUpgrade(before string) {
 }
 
 // addBootCases adds a machine for each way to boot, and returns their MACs by name.
-func (s *site) addBootCases() map[string]string {
+func (s *site) addBootCases(installed *restarted) map[string]string {
 	s.Helper()
 	first := s.hosts[0]
-	installed := s.newRestarted(4)
-	installed.install(first)
-	installed.awaitTasks()
 	macs := map[string]string{"installed": installed.mac, "unknown": "52:54:00:00:bb:00"}
 	for i, name := range []string{"declared", "disk", "diskless"} {
 		macs[name] = fmt.Sprint("52:54:00:00:bb:0", i+1)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -25,12 +26,15 @@ type restarted struct {
 	ordered int // installs and erases
 	test    selfTest
 	writes  writeGate
+	bmc     *bmcsim.BMC
+	output  fleetOutput
 }
 
 // writeGate can hold a machine's install at its first write.
 type writeGate struct {
 	mu              sync.Mutex
 	closed, holding bool
+	arrivals        atomic.Int32 // installs that have come to their first write
 }
 
 func (g *writeGate) hold()    { g.set(true) }
@@ -51,6 +55,7 @@ func (g *writeGate) isHolding() bool {
 
 // pass returns when the gate is open or ctx has ended.
 func (g *writeGate) pass(ctx context.Context) {
+	g.arrivals.Add(1)
 	for {
 		g.mu.Lock()
 		closed := g.closed
@@ -102,6 +107,12 @@ func (t *selfTest) powerOffs() int {
 	return t.offs
 }
 
+func (t *selfTest) isTesting() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.testing
+}
+
 func (t *selfTest) PressButton() error { return t.PowerOff() }
 
 func (t *selfTest) hold() {
@@ -124,18 +135,29 @@ func (t *selfTest) release() error {
 // newRestarted returns once the machine waits in the agent and the cluster knows its BMC.
 func (s *site) newRestarted(number int, disks ...sim.Disk) *restarted {
 	s.Helper()
+	return s.newRestartedOf("", number, disks...)
+}
+
+// newRestartedOf is newRestarted with the BMC and BIOS settings of one of bmcsim.Vendors.
+func (s *site) newRestartedOf(vendor string, number int, disks ...sim.Disk) *restarted {
+	s.Helper()
 	listener, err := net.Listen("tcp", "10.0.0.250:0")
 	s.must(err)
 	var running sync.WaitGroup
 	s.Cleanup(running.Wait)
 	macs := make(chan string, 1)
 	m := &restarted{site: s}
-	o := sim.Options{Device: "eth0", Dir: s.hosts[0].root + "/disks", First: 1000 + number, Machines: 1, Short: 64 << 10, Quick: true, Say: s.say,
+	say := func(format string, args ...any) {
+		_, _ = fmt.Fprintf(&m.output, format+"\n", args...)
+		s.say(format, args...)
+	}
+	o := sim.Options{Device: "eth0", Dir: s.hosts[0].root + "/disks", First: 1000 + number, Machines: 1, Short: 64 << 10, Quick: true, Say: say,
 		Disks: disks, BeforeWrite: func(string) { m.writes.pass(s.Context()) },
 		AddBMC: func(ctx context.Context, _ int, _, mac string, config bmcsim.Config) error {
-			config.User, config.Password = "root", loopbackPassword
+			config.User, config.Password, config.Vendor = "root", loopbackPassword, vendor
 			m.test.Host, config.Host = config.Host, &m.test
-			running.Go(func() { _ = bmcsim.New(config).ServeRedfish(ctx, listener) }) // until the test ends
+			m.bmc = bmcsim.New(config)
+			running.Go(func() { _ = m.bmc.ServeRedfish(ctx, listener) }) // until the test ends
 			macs <- mac
 			return nil
 		}}
