@@ -236,16 +236,20 @@ func anyJobBody(t *rapid.T, r *rig, m *Machine) Body {
 	case !m.Power.Verified && kind > 1:
 		return NotePower{MachineID: m.ID, Seq: m.Power.Seq, Reading: PowerReading{State: PowerOn, Verified: true}}
 	case j != nil && kind == 0:
-		return CancelBMCJob{MachineID: m.ID, Force: rapid.Bool().Draw(t, "force")}
+		return CancelBMCJob{MachineID: m.ID, JobID: oneOf(t, "job", "", j.ID, "other"), Force: rapid.Bool().Draw(t, "force")}
 	case j.IsOpen() && kind > 1:
 		return NoteBMCJob{MachineID: m.ID, JobID: j.ID, From: j.Stage, BootID: m.BootID, Applied: rapid.Bool().Draw(t, "applied"),
-			To: oneOf(t, "stage", JobStaged, JobStaged, JobBooting, JobBooting, JobDone, JobFailed), PowerAction: oneOf(t, "action", "", PowerOn, PowerCycle)}
+			To: oneOf(t, "stage", JobStaged, JobStaged, JobBooting, JobBooting, JobDone, JobFailed), PowerAction: oneOf(t, "action", "", PowerOn, PowerCycle),
+			Problem: oneOf(t, "problem", "", "", "rejected"), States: oneOf(t, "states", nil, []string{"pending"}),
+			BMCTask: oneOf(t, "BMC task", "", "/tasks/1"), DrivesChanged: evenly(t, "drives changed", false, false, false, true)}
 	case kind%2 == 0:
 		b := biosJob(oneOf(t, "power", ChangeNone, ChangePowerOn, ChangeRestart))
 		b.MachineID, b.JobID = m.ID, id
+		b.Booting, b.Job.Items[0].OneTime = oneOf(t, "booting", false, false, true), rapid.Bool().Draw(t, "one time")
 		return b
 	}
-	b := mirrorApproval(m.ID, id, "A", "B")
+	b := oneOf(t, "change", mirrorApproval(m.ID, id, "A", "B"), volumeDeletion(m, id))
+	b.OverCap = oneOf(t, "over cap", false, false, true)
 	b.Restart, b.Plans[0].Power = true, oneOf(t, "power", ChangeNone, ChangePowerOn, ChangeRestart)
 	return b
 }

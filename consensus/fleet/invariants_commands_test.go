@@ -80,6 +80,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 		facts := wire.ImageFacts{Table: "gpt", Root: 1, Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: gb}}}
 		if rapid.Bool().Draw(t, "newer facts") {
 			facts.Version, facts.Config = wire.FactsVersion, wire.ConfigNone
+			facts.Network = oneOf(t, "network facts", nil, imageNetwork())
 		}
 		if rapid.Bool().Draw(t, "describe") {
 			return DescribeImage{Name: b.Image.Name, Digest: b.Image.Digest, Facts: facts}

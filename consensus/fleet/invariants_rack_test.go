@@ -30,13 +30,11 @@ func anyStart(t *rapid.T) []Body {
 	return oneOf(t, "start", rackStart(), []Body{debian()}, switched, rackStart()[:2])
 }
 
-// signed names the approver of a batch, which has no field for one.
+// signed names the actor of the commands that store one, and have no field for it.
 func signed(t *rapid.T, c Command) Command {
 	switch c.Body.(type) {
-	case CreateBatch, DecideBatch:
+	case CreateBatch, DecideBatch, ApproveRAID, RequestAgent:
 		c.Actor, c.ActorRole = oneOf(t, "actor", "ann", "bob"), people.Admin
-	case PutPreset, PutWebhook:
-		c.IfVersion = oneOf(t, "precondition", "", "", "", VersionAbsent, VersionAny)
 	}
 	return c
 }
@@ -69,8 +67,8 @@ func anyRackBody(t *rapid.T, r *rig) Body {
 		return oneOf[Body](t, "preset", PutPreset{Preset: Preset{Name: name}}, PutPreset{Preset: Preset{Name: name, Default: true}},
 			PutPreset{Preset: Preset{Name: name}, DefaultAsGiven: true}, DeletePreset{name})
 	}
-	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, NoteDelivery{Name: name, Delivered: r.index}, DeleteWebhook{name},
-		ChooseEvents{name, []string{"failures"}})
+	return oneOf[Body](t, "webhook", PutWebhook{Name: name}, DeleteWebhook{name}, ChooseEvents{name, []string{"failures"}},
+		NoteDelivery{Name: name, Delivered: r.index, Skipped: oneOf[uint64](t, "skipped", 0, 1, 99)})
 }
 
 func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {
@@ -82,6 +80,7 @@ func anyEdit(t *rapid.T, machine, fresh string) MachineEdit {
 		DHCP:         oneOf(t, "dhcp", nil, nil, map[string]string{"mtu": "9000"}, map[string]string{"mtu": ""}),
 		OutOfService: oneOf(t, "out of service", nil, new(""), nil, new("fan")),
 		OnlyTheseIDs: oneOf(t, "only these ids", false, false, true),
+		OnlyNew:      oneOf(t, "only new", false, false, true),
 	}
 }
 
@@ -115,7 +114,7 @@ func anyBatchBody(t *rapid.T, r *rig) Body {
 		return b
 	}
 	return DecideBatch{ID: old.ID, Restart: b.Restart, Action: oneOf(t, "action", BatchApprove, BatchApprove, BatchCancel, batchGiveUp), Plans: b.Plans, Confirm: b.Confirm,
-		SpareWriting: rapid.Bool().Draw(t, "spare writing")}
+		SpareWriting: rapid.Bool().Draw(t, "spare writing"), Interrupt: oneOf(t, "interrupt", nil, []string{old.Items[0].TaskID})}
 }
 
 // nextOfMachine takes a machine one step further.

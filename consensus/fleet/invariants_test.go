@@ -29,7 +29,11 @@ func checkAnySequence(t *testing.T, rt *rapid.T) {
 	for c := range commands {
 		b, before := c.Body, content(t, r.s)
 		was := erasingRequest(r.s, b)
+		unmet := unmetPrecondition(r.s, c)
 		result, events, err := r.apply(c)
+		if unmet != "" && err == nil {
+			rt.Fatalf("%s was applied despite %s", commandType(b), unmet)
+		}
 		r.events = events
 		checkPlanned(rt, events, err)
 		if was != nil && err == nil && !c.Retry {

@@ -48,6 +48,11 @@ func topics() []topic {
 		{"bootloaders", startWithFailedBootloader, anyBootloaderBody},
 		{"recovery keys", startEncrypting, anyRecoveryKeyBody},
 		{"user data", startBeforeFirstBoot, anyUserDataBody},
+		{"records", startWithRack, anyRecordBody},
+		{"installers", startWithInstaller, anyInstallerStep},
+		{"BMC jobs", startInstalled, anyBMCJobStep},
+		{"installed machines", startInstalled, anyInstalledBody},
+		{"encrypted machines", startWithEncryptedOS, anyInstalledBody},
 	}
 }
 
@@ -97,7 +102,14 @@ func anySequence(t *testing.T, rt *rapid.T) (*rig, iter.Seq[Command]) {
 			if rapid.IntRange(0, 19).Draw(rt, "a day passes") == 19 {
 				r.at = r.at.Add(blockGrace)
 			}
+			mayGoBack := r.s.level >= LevelHistory && !r.s.HasUsers() // checkPeople orders sessions by their times
+			if mayGoBack && rapid.IntRange(0, 19).Draw(rt, "the clock goes back") == 19 {
+				r.at = r.at.Add(-time.Hour)
+			}
 			c := signed(rt, r.command(b))
+			if step >= len(start) {
+				c = withPreconditions(rt, r.s, c)
+			}
 			if step > len(start) && rapid.IntRange(0, 7).Draw(rt, "repeated") == 7 {
 				c = rapid.SampledFrom(done).Draw(rt, "command")
 				c.Retry, c.At = true, r.at
@@ -329,6 +341,7 @@ func anyBootLoopBody(t *rapid.T, r *rig, m *Machine) Body {
 }
 
 func anyWebhookOrSiteBody(t *rapid.T, r *rig, _ *Machine) Body {
-	return evenly[Body](t, "command", PutWebhook{Name: "a"}, NoteDelivery{Name: "a", Delivered: r.index}, DeleteWebhook{"a"},
+	return evenly[Body](t, "command", PutWebhook{Name: "a"}, DeleteWebhook{"a"},
+		NoteDelivery{Name: "a", Delivered: r.index, Skipped: evenly[uint64](t, "skipped", 0, 1, 99)},
 		ChooseEvents{"a", []string{"failures"}}, problemReport(0, false), problemReport(1, true), anySiteBody(t), anySiteBody(t))
 }

@@ -32,16 +32,18 @@ func writeLog(t *testing.T, name string) {
 	r := newRig(t)
 	var out bytes.Buffer
 	actor := "ann"
-	do := func(b Body) {
-		c := r.command(b)
+	write := func(o Origin, b Body) error {
+		c := r.command(b).AskedBy(o)
 		c.Actor, c.ActorRole = actor, people.Admin
 		raw, err := c.Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		out.Write(append(raw, '\n'))
-		_, _, _ = r.apply(c) // refusals belong to a log
+		_, _, err = r.apply(c)
+		return err
 	}
+	do := func(b Body) { _ = write(Origin{}, b) } // refusals belong to a log
 	do(debian())
 	declare := PutMachines{[]MachineEdit{
 		{NewID: "m0", Name: "first", MACs: []string{rackReport(0, sda()).MAC}, Address: new("10.0.0.101/24"), Labels: map[string]string{"rack": "r7"}},
@@ -197,7 +199,7 @@ func writeLog(t *testing.T, name string) {
 	bootloaderInLog(r, do)
 	do(NoteDiskLoop{MachineID: "m130"})
 	do(KeepInAgent{MachineIDs: []string{"m130"}})
-	do(RequestAgent{MachineIDs: []string{"m130"}})
+	do(RequestAgent{MachineIDs: []string{"m130"}}) // has no effect on this machine
 	do(NoteVote{NodeID: "n1"})
 	raidInLog(r, do)
 	encryptionInLog(r, do)
@@ -207,6 +209,10 @@ func writeLog(t *testing.T, name string) {
 	bmcJobsInLog(r, do)
 	ipv6InLog(do)
 	replacementInLog(r, do)
+	level11InLog(logWriter{r, write})
+	if t.Failed() {
+		t.FailNow()
+	}
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

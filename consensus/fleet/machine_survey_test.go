@@ -39,14 +39,14 @@ func (r *rig) approvalOverSSH(machine, task string) CreateBatch {
 }
 
 func hostInLog(r *rig, do func(Body)) {
-	report, survey := runningOn(96)
+	report, survey := runningOn(896)
 	report.Inventory.Disks[1].RevokedBootloaders = []wire.RevokedBootloader{{Partition: 1, Path: "EFI/debian/grubx64.efi", Component: "grub", Generation: 4, Required: 5}}
 	do(survey)
-	do(r.approvalOverSSH("m96", "t96"))
+	do(r.approvalOverSSH("m896", "t896"))
 	do(report)
-	do(r.start("t96"))
-	do(r.advance("t96", wire.StageConfiguring, 95))
-	do(r.finish("t96", nil))
+	do(r.start("t896"))
+	do(r.advance("t896", wire.StageConfiguring, 95))
+	do(r.finish("t896", nil))
 }
 
 func TestWhatTheRunningOSKnewLastsUntilItIsReplaced(t *testing.T) {

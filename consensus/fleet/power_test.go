@@ -221,8 +221,9 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 		return AskPower{MachineID: machine, Action: rapid.SampledFrom([]string{PowerOn, PowerOff, PowerCycle, PowerStatus}).Draw(t, "action")}
 	default:
 		return NotePower{MachineID: machine, Seq: m.Power.Seq, Term: r.s.leader.Term, Step: PowerStep(rapid.IntRange(0, int(PowerDone)).Draw(t, "step")),
-			Reading: PowerReading{State: rapid.SampledFrom([]string{"", PowerOn, PowerOff}).Draw(t, "state")},
-			Problem: rapid.SampledFrom([]*PowerProblem{nil, nil, {Kind: ProblemPassword}, {Kind: ProblemSetup}}).Draw(t, "problem")}
+			Reading:  PowerReading{State: rapid.SampledFrom([]string{"", PowerOn, PowerOff}).Draw(t, "state")},
+			Problem:  rapid.SampledFrom([]*PowerProblem{nil, nil, {Kind: ProblemPassword}, {Kind: ProblemSetup}}).Draw(t, "problem"),
+			Versions: oneOf(t, "versions", nil, &FirmwareVersions{}, &FirmwareVersions{BIOS: "2.19.1", BMC: "7.00.00"})}
 	}
 }
 

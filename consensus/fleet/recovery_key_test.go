@@ -275,7 +275,7 @@ func encryptionInLog(r *rig, do func(Body)) {
 		do(r.start(id))
 		do(r.putKey(id))
 		do(r.advance(id, wire.StageConfiguring, 95))
-		do(r.finish(id, nil))
+		do(r.finishErase(id))
 	}
 	do(NoteRecoveryKeyRead{MachineID: "m140"})
 	if r.s.level >= LevelDefaults {
