@@ -104,6 +104,7 @@ type waits struct {
 	override time.Duration // until a boot override is set again; IPMI drops it after a minute
 	trial    time.Duration // for an override while the machine is still on
 	agent    time.Duration // for a waiting agent to show that it is there; it asks every 25 s
+	contact  time.Duration // for another node to pass on an agent's contact; it does so every 2 s
 	netboot  time.Duration // large servers test their memory for many minutes
 	medium   time.Duration // the same, and a BMC may read 50 kB a second
 	biosJob  time.Duration // for a BIOS job that delays a reboot
@@ -122,7 +123,8 @@ func New(cfg Config) *Controller {
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt, storageSlots: make(chan struct{}, maxStorageReads),
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute, job: 15 * time.Second,
 			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute, biosJob: 30 * time.Minute, storage: time.Hour,
-			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
+			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, contact: 10 * time.Second,
+			netboot: 15 * time.Minute, medium: 40 * time.Minute}}
 	c.bootURLs = c.liveBootURLs
 	return c
 }

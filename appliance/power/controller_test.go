@@ -49,6 +49,27 @@ func TestABootRestartsOnlyWhatAPersonAllowed(t *testing.T) {
 	}
 }
 
+func TestAnAgentThatLeftAtAnotherNodeIsRebootedOnceItsContactArrives(t *testing.T) {
+	t.Parallel()
+	const lateBy = 5 // lookups
+	var lookups atomic.Int32
+	r := newRig(t, 1, func(c *Controller) {
+		c.waits.contact = time.Hour
+		c.Contact = func(string) time.Time {
+			if lookups.Add(1) <= lateBy {
+				return time.Now().Add(-5 * time.Minute) // before its POST
+			}
+			return time.Now()
+		}
+	})
+	h := r.add("redfish", true)
+	r.do(fleet.AskBoot{ID: h.id, Token: h.id, MachineID: h.id, Profile: "rescue"})
+	r.want(h, "", "")
+	lookups.Store(0)
+	r.do(fleet.LeaveAgent{SessionHash: r.machine(h).SessionHash})
+	r.want(h, "off netboot", "")
+}
+
 func TestFaultsAreNamedWithoutWaitingForATurn(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1, func(*Controller) {})

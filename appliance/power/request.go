@@ -45,6 +45,9 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	case !j.method().Can.Read:
 		return j.wakeUp(ctx, r)
 	}
+	if r.AgentLeft {
+		j.awaitLastContact(ctx)
+	}
 	if err := j.reach(ctx); err != nil {
 		return "", err
 	}
@@ -98,6 +101,18 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 }
 
 func (j *job) heardFromAgent() bool { return j.since(j.Contact(j.m.ID)).Abs() < j.waits.agent }
+
+// awaitLastContact waits for news of an agent that has just left. If it spoke to another node, the log brings its
+// request sooner than that node's list of contacts.
+func (j *job) awaitLastContact(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, j.waits.contact)
+	defer cancel()
+	for !j.heardFromAgent() {
+		if plain.Sleep(ctx, j.waits.scan) != nil {
+			return
+		}
+	}
+}
 
 // agentWillDo reports whether the network boot is wanted only to get the agent running, which it is.
 func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {

@@ -83,6 +83,7 @@ func newRig(t *testing.T, nodes int, tune func(*Controller)) *rig {
 	for _, cfg.Cluster = range r.Nodes {
 		c := New(cfg)
 		c.waits.scan, c.waits.status, c.waits.poll = 5*time.Millisecond, 10*time.Millisecond, 1000*time.Hour
+		c.waits.contact = c.waits.status
 		c.waits.firstStorage = c.waits.poll // it would race with the faults that a test sets
 		c.open = func(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
 			t.Broadcasts = nil // nothing leaves this host
