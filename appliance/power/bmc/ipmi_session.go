@@ -53,7 +53,7 @@ var (
 )
 
 // loginWith does the steps of go-ipmi's Connect itself, and waits so long for each. Connect tries a refused
-// password with each cipher suite, hides why it failed, and starts a keepalive that races with other requests.
+// password with each cipher suite, hides why it failed, and starts a keepalive that would read a console's packets.
 func loginWith(ctx context.Context, t Target, p patience, suite types.CipherSuiteID, role types.PrivilegeLevel, wait time.Duration) (*ipmiSession, error) {
 	addr := t.addrPort(IPMI)
 	c, err := client.NewClient(addr.Addr().String(), int(addr.Port()), t.User, t.Password)
@@ -122,13 +122,11 @@ func askCapabilities(conn net.Conn, wait time.Duration) (answer []byte, ok bool)
 
 func (s *ipmiSession) handshake(ctx context.Context, suite types.CipherSuiteID) error {
 	opened, err := s.OpenSession(ctx)
+	if opened != nil && namesOtherAlgorithms(opened, suite) { // go-ipmi's own error for this has no type
+		return types.NewRmcpStatusError(types.RmcpStatusCodeNoCipherSuiteMatch)
+	}
 	if err != nil {
 		return err
-	}
-	// go-ipmi would go along with any algorithms that the BMC names, even none.
-	auth, integrity, crypt, _ := types.GetCipherSuiteAlgorithms(suite)
-	if types.AuthAlg(opened.AuthAlg) != auth || types.IntegrityAlg(opened.IntegrityAlg) != integrity || types.CryptAlg(opened.CryptAlg) != crypt {
-		return types.NewRmcpStatusError(types.RmcpStatusCodeNoCipherSuiteMatch)
 	}
 	if _, err := s.RAKPMessage1(ctx); err != nil {
 		if errors.Is(err, client.ErrRAKPAuthentication) {
@@ -142,6 +140,14 @@ func (s *ipmiSession) handshake(ctx context.Context, suite types.CipherSuiteID) 
 		return errOtherKey
 	}
 	return err
+}
+
+func namesOtherAlgorithms(opened *rmcpplus.OpenSessionResponse, suite types.CipherSuiteID) bool {
+	if opened.RmcpStatusCode != types.RmcpStatusCodeNoErrors {
+		return false
+	}
+	auth, integrity, crypt, _ := types.GetCipherSuiteAlgorithms(suite)
+	return types.AuthAlg(opened.AuthAlg) != auth || types.IntegrityAlg(opened.IntegrityAlg) != integrity || types.CryptAlg(opened.CryptAlg) != crypt
 }
 
 // abandon frees a half-open session, which would take up one of the BMC's few for a minute.
@@ -194,7 +200,7 @@ func (s *ipmiSocket) Read(packet []byte) (int, error) {
 }
 
 // holds reports whether a packet has a payload of this type that is safe to hand to go-ipmi.
-// A damaged one makes it panic, in a goroutine of its own where that would end the node.
+// If a damaged one made it panic, that would end the node.
 func (s *ipmiSocket) holds(packet []byte, want types.PayloadType) (safe bool) {
 	if kind, ok := payloadType(packet); !ok || kind != want {
 		return false

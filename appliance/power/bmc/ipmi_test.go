@@ -108,6 +108,28 @@ func TestABMCThatIgnoresSuite17GetsSuite3(t *testing.T) {
 	must(t, d.Close())
 }
 
+// sha1Conn makes a BMC name HMAC-SHA1 in response to every cipher suite.
+type sha1Conn struct{ net.Conn }
+
+func (c sha1Conn) Read(packet []byte) (int, error) {
+	const atAuthAlgorithm = 32
+	n, err := c.Conn.Read(packet)
+	if kind, _ := payloadType(packet[:n]); kind == types.PayloadTypeRmcpOpenSessionResponse {
+		packet[atAuthAlgorithm] = byte(types.AuthAlg_HMAC_SHA1)
+	}
+	return n, err
+}
+
+func TestABMCThatAnswersSuite17WithOtherAlgorithmsGetsSuite3(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, IPMI, "")
+	r.target.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return sha1Conn{conn}, err
+	}
+	expectPower(t, r.open(t), false)
+}
+
 func TestANewSessionDoesNotSwitchAnotherMachine(t *testing.T) {
 	t.Parallel()
 	for name, uuids := range map[string][2]string{"UUID": {testUUID, "4c4c4544-0042-3510-8052-000000000002"}, "serial": {}} {
