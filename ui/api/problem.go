@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/validation"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
@@ -138,20 +139,30 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 			break
 		}
 		f := types.FieldError{Location: clip(e.Location), Message: clip(plainRules.Replace(e.Message))}
-		switch val := e.Value.(type) {
-		case string:
-			if len(val) <= maxEcho && e.Location != "body" && !secret(e.Location) {
-				f.Value = val
-			}
-		case bool, float64, int, int64:
-			f.Value = val
-		}
+		f.Value = echoedValue(e)
 		p.Errors = append(p.Errors, f)
 	}
 	if len(p.Errors) > 0 && p.Status == http.StatusBadRequest {
 		p.Detail = strings.TrimPrefix(p.Errors[0].Location+": "+p.Errors[0].Message, ": ")
 	}
 	return p, nil
+}
+
+// echoedValue returns the invalid value if it is short and cannot be a secret, or else nil.
+func echoedValue(e *huma.ErrorDetail) any {
+	isUnknownField := e.Message == validation.MsgUnexpectedProperty // perhaps a misspelled password field
+	if isUnknownField || secret(e.Location) {
+		return nil
+	}
+	switch value := e.Value.(type) {
+	case string:
+		if len(value) <= maxEcho && e.Location != "body" {
+			return value
+		}
+	case bool, float64, int, int64:
+		return value
+	}
+	return nil
 }
 
 // plainRules rewords the messages of the schema validator.
