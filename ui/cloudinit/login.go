@@ -22,6 +22,8 @@ func CheckKey(line string) error {
 		return nil
 	case strings.Contains(line, "PRIVATE KEY") || strings.HasPrefix(line, "PuTTY-User-Key-File"):
 		return errors.New("this is a private key: keep it secret, and use the public key from the .pub file")
+	case slices.Contains(strings.Fields(line), "ssh-dss"):
+		return errors.New("this is a DSA key, which sshd has refused by default since OpenSSH 7.0: remove it, or replace it with an Ed25519 key")
 	case strings.Contains(line, "BEGIN SSH2 PUBLIC KEY"):
 		return errors.New("this key is not in OpenSSH format; convert it with: ssh-keygen -i -f FILE")
 	}

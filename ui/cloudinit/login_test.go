@@ -15,6 +15,7 @@ func TestKeysAreParsed(t *testing.T) {
 		`restrict,command="a b" ssh-ed25519 ` + blob + " Ann's desk": "<nil>",
 		"key: ssh-ed25519 " + blob:                                   "not a valid sshd option",
 		"* ssh-ed25519 " + blob:                                      "not a valid sshd option",
+		"ssh-dss AAAAB3NzaC1kc3M= old":                               "DSA key",
 		"ssh-rsa " + blob:                                            "invalid or incomplete",
 		"ssh-ed25519 " + blob[:60]:                                   "invalid or incomplete",
 		"-----BEGIN OPENSSH PRIVATE KEY-----":                        "keep it secret",
