@@ -147,6 +147,9 @@ func (r *profileReview) checkBootFlags() {
 }
 
 func (r *profileReview) checkFiles() {
+	if *r.request.Erases && len(r.own) > 0 && len(r.used) == 0 { // a review would promise the disk and keys that they name
+		r.fail("the installer would get no answer file; give it the URL {{answers}}%s in --args or the script", r.own[0].Name)
+	}
 	for i, a := range r.own {
 		switch {
 		case indexOfAnswer(r.own[i+1:], a.Name) >= 0:
