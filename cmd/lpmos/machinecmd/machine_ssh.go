@@ -128,6 +128,9 @@ func checkLogin(m types.Machine, login *types.Login) error {
 	case notAnAddress != nil:
 		return &cli.Hinted{Err: fmt.Errorf("the IP address of machine %s is not known; %s", m.Name, state),
 			Hint: "look it up on the console: lpmos machine console " + name}
+	case len(login.HostKeys) == 0 && m.Booted && m.Rescue == nil:
+		return &cli.Hinted{Err: fmt.Errorf("machine %s has booted without reporting an SSH host key", m.Name),
+			Hint: "check the key yourself: " + login.Text}
 	case len(login.HostKeys) == 0:
 		return &cli.Hinted{Err: fmt.Errorf("machine %s has not reported an SSH host key; %s", m.Name, state),
 			Hint: "wait for its first boot with lpmos watch " + name + ", or check the key yourself: " + login.Text}

@@ -166,8 +166,10 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Ins
 	phase, text := workPhase(m, t, p, v)
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
-	case phase == types.PhaseDiscovered && m.IsAdopted():
+	case phase == types.PhaseDiscovered && m.IsAdopted() && m.Protected:
 		phase, text = types.PhaseExpected, "adopted: boots from local disk"
+	case phase == types.PhaseDiscovered && m.IsAdopted(): // users take an adopted server for a protected one
+		phase, text = types.PhaseExpected, "boots from local disk"
 	case phase == types.PhaseDiscovered && m.Expected():
 		phase, text = types.PhaseExpected, "waiting for first network boot"
 	case phase == types.PhaseInstalled && !m.UnseenSince().IsZero():
