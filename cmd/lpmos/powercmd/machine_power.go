@@ -303,7 +303,8 @@ func startEach(all []types.Machine, start func(id string) error) ([]powerResult,
 	results := make([]powerResult, len(all))
 	for i, m := range all {
 		results[i] = powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
-		switch err := start(m.ID); {
+		err := start(m.ID)
+		switch {
 		case err == nil:
 			results[i].Doing = "requested"
 		case slices.Contains(refusals, client.StatusOf(err)):

@@ -126,7 +126,7 @@ func (b *bzip2Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// lz4Reader ignores trailing data.
+// lz4Reader ignores trailing data, unless it is so short that it may be the start of a truncated frame.
 type lz4Reader struct{ r *lz4.Reader }
 
 func (l lz4Reader) Read(p []byte) (int, error) {
