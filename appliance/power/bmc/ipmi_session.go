@@ -64,10 +64,10 @@ func loginWith(ctx context.Context, t Target, p patience, suite types.CipherSuit
 	if err != nil {
 		return nil, errNoIPMI()
 	}
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	capabilities, ok := askCapabilities(conn, p.contact)
 	if !ok {
-		conn.Close()
+		_ = conn.Close()
 		return nil, errNoIPMI()
 	}
 
@@ -76,7 +76,7 @@ func loginWith(ctx context.Context, t Target, p patience, suite types.CipherSuit
 	eachTry := min(p.contact, wait/2)
 	s.WithTimeout(eachTry).WithRetry(int(wait/eachTry) - 1)
 	if err := s.handshake(ctx, suite); err != nil {
-		conn.Close()
+		_ = conn.Close()
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			return nil, errSilentLogin
@@ -108,7 +108,7 @@ func askCapabilities(conn net.Conn, wait time.Duration) (answer []byte, ok bool)
 	}
 	const tries = 4
 	for range tries {
-		conn.SetReadDeadline(time.Now().Add(wait / tries))
+		_ = conn.SetReadDeadline(time.Now().Add(wait / tries))
 		if _, err := conn.Write(request); err != nil {
 			return nil, false
 		}
@@ -153,14 +153,14 @@ func namesOtherAlgorithms(opened *rmcpplus.OpenSessionResponse, suite types.Ciph
 // abandon frees a half-open session, which would take up one of the BMC's few for a minute.
 func (s *ipmiSession) abandon(ctx context.Context, id uint32) {
 	giveUp := &rmcpplus.RAKPMessage3{RmcpStatusCode: types.RmcpStatusCodeInvalidIntegrityCheckValue, ManagedSystemSessionID: id}
-	s.WithTimeout(goodbye).WithRetry(0).Exchange(ctx, giveUp, &rmcpplus.RAKPMessage4{})
+	_ = s.WithTimeout(goodbye).WithRetry(0).Exchange(ctx, giveUp, &rmcpplus.RAKPMessage4{})
 }
 
 func (s *ipmiSession) logout() {
 	ctx, cancel := context.WithTimeout(context.Background(), goodbye)
 	defer cancel()
-	context.AfterFunc(ctx, func() { s.socket.Close() })
-	s.Close(ctx)
+	context.AfterFunc(ctx, func() { _ = s.socket.Close() })
+	_ = s.Close(ctx)
 }
 
 // ipmiSocket lets through only packets of the type that answers the last request.
@@ -206,7 +206,7 @@ func (s *ipmiSocket) holds(packet []byte, want types.PayloadType) (safe bool) {
 		return false
 	}
 	defer func() { safe = recover() == nil }()
-	s.client.ParseRmcpResponse(context.Background(), slices.Clip(packet), types.Command{}, &client.CommandRawResponse{})
+	_ = s.client.ParseRmcpResponse(context.Background(), slices.Clip(packet), types.Command{}, &client.CommandRawResponse{})
 	return true
 }
 

@@ -84,18 +84,18 @@ func TestABMCHasOneConsole(t *testing.T) {
 	first, err := OpenConsole(t.Context(), r.target, anyMachine)
 	must(t, err)
 	_, err = OpenConsole(t.Context(), r.target, anyMachine)
-	expectError(t, err, KindBusy, "in use")
+	_ = expectError(t, err, KindBusy, "in use")
 	must(t, r.netboot(t))
 	expectEcho(t, first, "still mine")
 
 	_, err = r.open(t).(*ipmiDriver).raw(t.Context(), types.CommandDeactivatePayload, byte(types.PayloadTypeSOL), 1, 0, 0, 0, 0)
 	must(t, err)
 	_, err = io.ReadAll(first)
-	expectError(t, err, KindBusy, "closed the console")
+	_ = expectError(t, err, KindBusy, "closed the console")
 
 	second, err := OpenConsole(t.Context(), r.target, anyMachine)
 	must(t, err)
-	defer second.Close()
+	defer func() { _ = second.Close() }()
 	must(t, first.Close())
 	expectEcho(t, second, "mine now")
 }
