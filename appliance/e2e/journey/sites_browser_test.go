@@ -19,8 +19,6 @@ import (
 // A machine is powered on, installed and reinstalled from its site's dashboard while another site leads. Then
 // the WAN link fails and the node restarts. Root can still power-cycle the machine, use its console and boot
 // the rescue system, and each of these reaches the audit log once.
-//
-//tier:no-qemu
 func TestADisconnectedSiteInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
