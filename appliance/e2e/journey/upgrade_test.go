@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -68,7 +69,10 @@ func releasedBuild(t *testing.T, release string) string {
 		return binary
 	}
 	thisBuild(t) // for its boot files
-	err := shell(`cd "$1"; git -C "$2" archive "$3" | tar x
+	testkit.Need(t, "flock")
+	err := shell(`exec 9>"$4.lock"; flock 9 # tests in other processes may want it too
+		[ ! -e "$4" ] || exit 0
+		cd "$1"; git -C "$2" archive "$3" | tar x
 		cp "$2"/images/bootimage/assets/* images/bootimage/assets
 		# Since 0.4.0, GRUB is embedded in compressed form, and the version is a variable of package cli.
 		grep -q 'grubx64.efi.zst' images/bootimage/bootimage.go || zstd -q -d --rm images/bootimage/assets/grub*.zst
