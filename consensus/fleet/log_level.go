@@ -48,9 +48,11 @@ const (
 	// It also has approvals for the next boot, the network backends of images, and preconditions for replacing and cancelling.
 	// It also has tasks that run a profile's installer, and the IPv6 networks of nodes.
 	LevelHistory = 11
+	// LevelEvidence has installers that are judged by the answer files that they get, and the architecture of a profile's kernel.
+	LevelEvidence = 12
 
 	// Level is the highest level that this build supports.
-	Level = LevelHistory
+	Level = LevelEvidence
 	// OldestLevel is the level of the previous release, and the lowest at which this build accepts changes. The rules
 	// of lower levels only apply what older releases have written.
 	OldestLevel = LevelDefaults

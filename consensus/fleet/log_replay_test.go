@@ -25,7 +25,7 @@ var update = flag.Bool("update", false, "write the newest log of testdata again,
 // newest log, or into another one.
 var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level3-images", "testdata/log-level3-policy", "testdata/log-level3",
 	"testdata/log-level4", "testdata/log-level5", "testdata/log-level6", "testdata/log-level7", "testdata/log-level8", "testdata/log-level9",
-	"testdata/log-level10", "testdata/log-level11"}
+	"testdata/log-level10", "testdata/log-level11", "testdata/log-level12"}
 
 // writeLog writes the newest log: a rack, before and after the cluster reaches the newest level.
 func writeLog(t *testing.T, name string) {

@@ -12,7 +12,8 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion    = 13
+	snapshotVersion    = 14
+	snapshotNoEvidence = 13 // has the rules below LevelEvidence
 	snapshotNoHistory  = 12 // has the rules below LevelHistory
 	snapshotNoDefaults = 11 // has the rules below LevelDefaults
 	snapshotNoOutages  = 10 // has the rules below LevelOutages
@@ -98,8 +99,10 @@ func (sn *Snapshot) level() int {
 // fields.
 func (sn *Snapshot) version() int {
 	switch level := sn.level(); {
-	case level >= LevelHistory:
+	case level >= LevelEvidence:
 		return snapshotVersion
+	case level >= LevelHistory:
+		return snapshotNoEvidence
 	case level >= LevelDefaults:
 		return snapshotNoHistory
 	case level >= LevelOutages:
