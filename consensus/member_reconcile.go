@@ -39,11 +39,8 @@ func (n *Node) reconcileMembers() {
 
 // auditVote records a change of voters that nobody has asked for. The change stands even if that fails.
 func (n *Node) auditVote(id string, votes bool) {
-	n.mu.RLock()
-	tooEarly := n.state.CheckLevel(fleet.LevelHistory, "audit changes of voters")
-	n.mu.RUnlock()
-	if tooEarly != nil {
-		return
+	if n.level() < fleet.OldestLevel {
+		return // record does not check this, and a node that has yet to be upgraded would stop at the command
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), memberTime)
 	defer cancel()

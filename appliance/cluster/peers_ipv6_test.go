@@ -25,12 +25,7 @@ func TestPeersOverIPv6(t *testing.T) {
 	n := &Peers{self: "me", view: func(f func(*fleet.State)) { f(st) }, alive: map[string]bool{"both": true, "a-far": true}}
 	n.SetServed(nil)
 
-	apply(fleet.RaiseLevel{Level: fleet.LevelDefaults})
-	put("me", "http://[2001:db8:1::1]:80")
-	if got := st.Node("me").Networks6; got != nil {
-		t.Errorf("level 10 has stored %v, which a released node would drop", got)
-	}
-	apply(fleet.RaiseLevel{Level: fleet.LevelHistory})
+	apply(fleet.RaiseLevel{Level: fleet.Level})
 	put("me", "http://10.77.0.1:80", "http://[2001:db8:1::1]:80")
 	put("both", "http://10.77.0.2:80", "http://[2001:db8:2::2]:80", "http://[2001:db8:1::2]:80")
 	put("a-far", "http://[2001:db8:9::1]:80")

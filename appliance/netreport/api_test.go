@@ -161,17 +161,6 @@ func TestABadValueNamesItsFieldAndChangesNothing(t *testing.T) {
 	}
 }
 
-func TestNewSettingsWaitUntilEveryNodeKnowsThem(t *testing.T) {
-	t.Parallel()
-	r := rig{T: t, node: apitest.NewNodeAt(fleet.LevelHistory - 1)}
-	r = r.connect(netreporttest.With(r.node.Config()), apitest.Anna)
-	_, err := r.ChangeSubnet(t.Context(), lan, types.SubnetChange{Set: values{"mtu": "9000"}}, false)
-	if err == nil || r.show(lan).Revision != 0 {
-		t.Errorf("the MTU was stored: %v", err)
-	}
-	r.set(lan, values{"dns": "10.77.0.53"}, false)
-}
-
 func TestChangesNeedAnAdmin(t *testing.T) {
 	r := newRig(t)
 	r = r.connect(netreporttest.With(r.node.Config()), auth.Caller{Name: "otto", UserID: "otto", Role: people.Operator})

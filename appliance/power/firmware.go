@@ -44,9 +44,7 @@ func interruptedBy(cause error) error { return &bmc.Error{Kind: bmc.KindBusy, Te
 // some machines that are off, keeps its last value.
 func (j *job) recordFirmwareVersions(ctx context.Context) {
 	reader, canRead := j.driver.(bmc.FirmwareReader)
-	var level int
-	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
-	if !canRead || level < fleet.LevelHistory {
+	if !canRead {
 		return
 	}
 	bmcVersion, _ := reader.BMCVersion(ctx, j.status) // the next poll tries again

@@ -24,11 +24,6 @@ type storageSchedule struct {
 
 // pollStorage reads the drives if that is due. A failure changes nothing, and is shown when a user asks for a reading.
 func (j *job) pollStorage(ctx context.Context) {
-	canStore := false
-	j.Cluster.View(func(s *fleet.State) { canStore = s.Level() >= fleet.LevelHistory })
-	if !canStore {
-		return
-	}
 	now := time.Now()
 	current := storageSchedule{source: j.m.RAIDSource(), health: j.status.Health, next: now}
 	isQuiet := j.m.RAID != nil && len(j.m.RAID.Faults()) == 0 && current.health == "OK"
@@ -141,17 +136,13 @@ func (c *Controller) isNeededForPower(m *fleet.Machine, queue chan struct{}) (is
 }
 
 // recordStorage logs a reading of this session if it differs from the stored one.
-func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage) (err error) {
+func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage) error {
 	var stored fleet.RAIDReading
 	j.Cluster.View(func(s *fleet.State) {
-		err = s.CheckLevel(fleet.LevelHistory, "read RAID controllers")
 		if m := s.Machine(j.m.ID); m != nil && m.RAID != nil {
 			stored = *m.RAID
 		}
 	})
-	if err != nil {
-		return err
-	}
 	if storage.ClearsFaultsBlindly(stored.Storage) {
 		return &bmc.Error{Kind: bmc.KindRefused, Glitch: true, Text: "the BMC does not report the health of a failed drive or volume now",
 			Hint: "If the BMC has just restarted, try again in a few minutes."}
@@ -160,6 +151,6 @@ func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage) (err er
 	if plain.JSON(storage) == plain.JSON(stored.Storage) && slices.Equal(lost, stored.Lost) {
 		return nil
 	}
-	_, err = j.Cluster.Propose(ctx, fleet.NoteRAID{MachineID: j.m.ID, Source: j.m.RAIDSource(), Storage: storage, Lost: lost})
+	_, err := j.Cluster.Propose(ctx, fleet.NoteRAID{MachineID: j.m.ID, Source: j.m.RAIDSource(), Storage: storage, Lost: lost})
 	return err
 }

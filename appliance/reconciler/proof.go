@@ -2,7 +2,6 @@ package reconciler
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -15,8 +14,6 @@ import (
 
 // proofLife is how long after the probes a restart may begin.
 const proofLife = 10 * time.Second
-
-var errSilentInUpgrade = errors.New("a member is silent, and the cluster cannot record that until its upgrade is finished")
 
 // refreshProof probes the members of all rollouts. No machine may be shut down unless it returns true.
 func (s *Steward) refreshProof(ctx context.Context) bool {
@@ -43,11 +40,7 @@ func (s *Steward) followProof(ctx context.Context) {
 
 func (s *Steward) probe(ctx context.Context, onlySilent bool) error {
 	var members, takenForDown []*fleet.Machine
-	var canRecord bool
-	s.Cluster.View(func(st *fleet.State) {
-		members, takenForDown = st.MembersToProbe(s.Now())
-		canRecord = st.Level() >= fleet.LevelHistory
-	})
+	s.Cluster.View(func(st *fleet.State) { members, takenForDown = st.MembersToProbe(s.Now()) })
 	if onlySilent {
 		members = slices.DeleteFunc(members, func(m *fleet.Machine) bool { return !fleet.IsUnanswered(m) })
 		takenForDown = nil
@@ -66,9 +59,6 @@ func (s *Steward) probe(ctx context.Context, onlySilent bool) error {
 		if silent[m.ID] != fleet.IsUnanswered(m) {
 			changes = append(changes, fleet.Presence{MachineID: m.ID, TaskID: m.Installed.TaskID, Unanswered: new(silent[m.ID])})
 		}
-	}
-	if len(changes) > 0 && !canRecord {
-		return errSilentInUpgrade
 	}
 	for some := range slices.Chunk(changes, 500) {
 		if _, err := s.Cluster.Propose(ctx, fleet.NotePresence{Systems: some}); err != nil {

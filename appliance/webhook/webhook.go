@@ -134,9 +134,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 	for backoff := time.Duration(0); plain.Sleep(ctx, backoff) == nil && s.Cluster.Leads(); {
 		var w *fleet.Webhook
 		var changes []*fleet.Change
-		var maySkip bool // older nodes would not count it
 		s.Cluster.View(func(st *fleet.State) {
-			maySkip = st.CheckLevel(fleet.LevelHistory, "skip a rejected event") == nil
 			if w = st.Webhook(name); w != nil && bytes.Equal(w.Sealed, sealed) {
 				changes = st.ChangesAfter(w.Delivered)
 			}
@@ -159,7 +157,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 			}
 			sent++
 			err = s.send(ctx, sealed, c)
-			if maySkip && rejects.note(c, err) {
+			if rejects.note(c, err) {
 				if rejects.accepted > c.Seq {
 					s.Log.Warn("skipped an event that a webhook keeps rejecting", "webhook", name, "seq", c.Seq, "type", c.Type, "err", err)
 					note.Skipped++

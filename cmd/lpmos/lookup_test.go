@@ -28,8 +28,6 @@ type namedFleet struct {
 	server *httptest.Server
 	keys   string // a file with an SSH key
 
-	lacksLookup bool // like a 0.9 node
-
 	mu       sync.Mutex
 	requests []string
 	bytes    int
@@ -56,9 +54,6 @@ func newNamedFleet(tb testing.TB, size int) *namedFleet {
 	f.check(err)
 	handler := apitest.SignedIn(server)
 	f.server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if f.lacksLookup && r.URL.Path == "/api/v1/machines/lookup" {
-			r.Method = http.MethodPatch // which no node allows here
-		}
 		f.mu.Lock()
 		f.requests = append(f.requests, r.Method+" "+strings.TrimPrefix(r.URL.Path, "/api/v1"))
 		f.mu.Unlock()
@@ -227,50 +222,47 @@ func TestSmallAnswersDoNotDownloadTheFleet(t *testing.T) {
 	}
 }
 
-func TestWordsMeanTheSameMachinesAtThisReleaseAndThePrevious(t *testing.T) {
+func TestWhichMachinesWordsMean(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
 	t.Parallel()
-	for _, lacksLookup := range []bool{false, true} {
-		f := newNamedFleet(t, 300)
-		f.lacksLookup = lacksLookup
-		f.server.Start()
-		f.report(302, "export", wire.Disk{Path: "pci-0000:00:1f.2-ata-1"})
-		all := firstMachines(300, nameOfNamed)
-		for _, test := range []struct {
-			line string
-			code int
-			says string
-		}{
-			{"machine set n005 --label rack=r1", 0, "n005"},
-			{"machine list n002 52-54-00-00-00-01 N003 " + idOfNamed(4)[:12] + " -q", 0, "n001\nn002\nn003\nn004\n"},
-			{"machine list " + all + " -q", 0, "n298\nn299\n"},
-			{"machine list " + all + " rack=r1 -q", 0, "n005\n"},
-			{"machine list n001 n002 rack=r1", 3, "no machine matches"},
-			{"machine list n001 n0x7", 3, "machine n0x7 not found"},
-			{"machine list n001 --columns name,rack", 0, "n001"},
-			{"machine list id=" + idOfNamed(300) + " -q", 0, idOfNamed(300)},
-			{"machine show export", 0, idOfNamed(302)},
-			{"machine show pci-0000:00:1f.2-ata-1", 0, idOfNamed(302)},
-			{"machine show MOVED", 5, idOfNamed(301)},
-			{"machine show n[001-002]", 3, "not a range"},
-			{"machine show m-01kd", 3, "at least 8 characters"},
-			{"machine protect n001 twin-1", 5, "2 machines"},
-			{"machine protect n001 m-01kd00", 5, idOfNamed(9) + "  n009"},
-			{"machine protect n001 52:54:00:00:00", 2, "MAC"},
-			{"machine protect n[298-300]", 3, "machine n300 not found; nothing was changed"},
-			{"machine protect n[1-2]", 3, "n[001-002]"},
-			{"machine protect a[1-6000] b[1-6000]", 2, "more than 10000"},
-			{"machine protect a[1-6000] a[2-6001] a[1-6000]", 3, "machine a1 not found"},
-			{"machine list is:protected", 0, "no machine"},
-			{"erase n001 m-01kd00 --dry-run", 5, "10 machines match"},
-		} {
-			got := f.run(test.line)
-			if got.code != test.code || !strings.Contains(got.stdout+got.stderr, test.says) {
-				t.Errorf("lacks lookup %v: %.80s: exit code %d with %.300q, want %d with %q",
-					lacksLookup, test.line, got.code, got.stderr+got.stdout, test.code, test.says)
-			}
+	f := newNamedFleet(t, 300)
+	f.server.Start()
+	f.report(302, "export", wire.Disk{Path: "pci-0000:00:1f.2-ata-1"})
+	all := firstMachines(300, nameOfNamed)
+	for _, test := range []struct {
+		line string
+		code int
+		says string
+	}{
+		{"machine set n005 --label rack=r1", 0, "n005"},
+		{"machine list n002 52-54-00-00-00-01 N003 " + idOfNamed(4)[:12] + " -q", 0, "n001\nn002\nn003\nn004\n"},
+		{"machine list " + all + " -q", 0, "n298\nn299\n"},
+		{"machine list " + all + " rack=r1 -q", 0, "n005\n"},
+		{"machine list n001 n002 rack=r1", 3, "no machine matches"},
+		{"machine list n001 n0x7", 3, "machine n0x7 not found"},
+		{"machine list n001 --columns name,rack", 0, "n001"},
+		{"machine list id=" + idOfNamed(300) + " -q", 0, idOfNamed(300)},
+		{"machine show export", 0, idOfNamed(302)},
+		{"machine show pci-0000:00:1f.2-ata-1", 0, idOfNamed(302)},
+		{"machine show MOVED", 5, idOfNamed(301)},
+		{"machine show n[001-002]", 3, "not a range"},
+		{"machine show m-01kd", 3, "at least 8 characters"},
+		{"machine protect n001 twin-1", 5, "2 machines"},
+		{"machine protect n001 m-01kd00", 5, idOfNamed(9) + "  n009"},
+		{"machine protect n001 52:54:00:00:00", 2, "MAC"},
+		{"machine protect n[298-300]", 3, "machine n300 not found; nothing was changed"},
+		{"machine protect n[1-2]", 3, "n[001-002]"},
+		{"machine protect a[1-6000] b[1-6000]", 2, "more than 10000"},
+		{"machine protect a[1-6000] a[2-6001] a[1-6000]", 3, "machine a1 not found"},
+		{"machine list is:protected", 0, "no machine"},
+		{"erase n001 m-01kd00 --dry-run", 5, "10 machines match"},
+	} {
+		got := f.run(test.line)
+		if got.code != test.code || !strings.Contains(got.stdout+got.stderr, test.says) {
+			t.Errorf("%.80s: exit code %d with %.300q, want %d with %q",
+				test.line, got.code, got.stderr+got.stdout, test.code, test.says)
 		}
 	}
 }

@@ -109,7 +109,6 @@ func TestABlankDiskIsNotNewAtLevel10(t *testing.T) {
 	r := atLevel10(t, blankDiskA(""))
 	wantSame(t, "clears", r.plansClear(encrypted), true)
 	r.must(labWith("m1"))
-	wantSame(t, "pool approval", ErrorCode(r.s.CheckFeatures(r.approval(false))), Conflict)
 	r.must(r.approval(false)) // as a node of that level would
 	r.must(RaiseLevel{Level})
 	r.wantAvailable(false)

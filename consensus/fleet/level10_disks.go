@@ -28,14 +28,3 @@ func (s *State) adoptDisksOfLevel10() {
 		}
 	}
 }
-
-// takesBlankForNew reports whether an approval would free a machine only because its disks look blank.
-func (s *State) takesBlankForNew(b ApprovePool) bool {
-	return s.level < LevelHistory && slices.ContainsFunc(b.Plans, func(row BatchPlan) bool {
-		m := s.machines[row.MachineID]
-		if m == nil || m.PoolState() != PoolListed || s.IsErasedOnApproval(m) {
-			return false
-		}
-		return slices.ContainsFunc(m.localDisks(), func(d wire.Disk) bool { return s.wasNeverErased(m, d) })
-	})
-}

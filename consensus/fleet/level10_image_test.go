@@ -31,8 +31,4 @@ func TestOmittingServedValuesWaitsForLevel11(t *testing.T) {
 	if known := networkAtLevel(form, LevelDefaults); known.NoMTU || known.NoRoutes {
 		t.Errorf("level 10 stores %+v", known)
 	}
-	r := plannedAt(t, LevelDefaults, imageWithUUIDs(), holding("boot-0", wire.Contents{}))
-	if r.s.CheckFeatures(CreateBatch{Settings: Settings{Network: form}}) == nil {
-		t.Error("level 10 accepts settings that it would drop")
-	}
 }

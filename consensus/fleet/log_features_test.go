@@ -1,9 +1,6 @@
 package fleet
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 	t.Parallel()
@@ -14,10 +11,9 @@ func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 	if err := s.CheckFeatures(CreateTask{}); err != nil {
 		t.Errorf("an ordinary task: %v", err)
 	}
-	nextBoot := CreateBatch{NextBootLife: time.Hour}
-	wantError(t, s.CheckFeatures(nextBoot), "first upgrade these nodes: n2")
+	wantError(t, s.CheckLevel(Level, "use a new feature"), "first upgrade these nodes: n2")
 	s.level = Level
-	if err := s.CheckFeatures(nextBoot); err != nil {
+	if err := s.CheckLevel(Level, "use a new feature"); err != nil {
 		t.Errorf("after the upgrade: %v", err)
 	}
 }

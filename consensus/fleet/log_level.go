@@ -55,7 +55,7 @@ const (
 	Level = LevelEvidence
 	// OldestLevel is the level of the previous release, and the lowest at which this build accepts changes. The rules
 	// of lower levels only apply what older releases have written.
-	OldestLevel = LevelDefaults
+	OldestLevel = LevelHistory
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

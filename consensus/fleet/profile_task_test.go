@@ -351,17 +351,6 @@ func TestAHolderCannotUseAnInstaller(t *testing.T) {
 	}
 }
 
-func TestAnInstallerNeedsTheNewLevel(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	r.must(RaiseLevel{Level: LevelDefaults})
-	for _, b := range []Body{installerTask("t1"), kickstartProfile(boundKickstart), PutPreset{Preset: Preset{Name: "p", Settings: Settings{Profile: "ks"}}}} {
-		if r.s.CheckFeatures(b) == nil {
-			t.Errorf("%T is accepted at level %d", b, LevelDefaults)
-		}
-	}
-}
-
 // Whatever happens, an installer starts at most once per approval, and only on disks that are as they were approved.
 func TestNoSequenceStartsAnInstallerWithoutItsApproval(t *testing.T) {
 	t.Parallel()

@@ -20,9 +20,6 @@ func (s *Server) absentAmong(st *fleet.State, machines []*fleet.Machine) (absent
 		}
 		row := types.AbsentMachine{MachineID: m.ID, Name: m.Name}
 		err := st.CheckAgentRequest(m)
-		if err == nil {
-			err = st.CheckLevel(fleet.LevelHistory, "take a machine that boots its own disk")
-		}
 		switch {
 		case err != nil:
 			row.Problem = err.Error()
@@ -53,9 +50,6 @@ func (s *Server) requestAgent(ctx context.Context, in *struct{ Body types.AgentR
 	now := s.cfg.Now()
 	isDue := false
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		if st.Level() < fleet.LevelHistory {
-			return // the review names the nodes to upgrade
-		}
 		for _, id := range in.Body.MachineIDs {
 			m := st.Machine(id)
 			switch {

@@ -2,13 +2,10 @@ package api_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -70,28 +67,4 @@ func TestCancellingATaskSaysWhatItLeaves(t *testing.T) {
 	r.wantStatuses(wire.StatusCancelled)
 	r.ask("POST "+task+"/retry?power=none", "", 200)
 	r.ask("GET "+task, "", 200, "left the disk incomplete", "!nothing was written")
-}
-
-func TestCancellingABatchDuringAnUpgradeSparesAWriteThatBeginsMeanwhile(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelHistory - 1)
-	cfg := node.Config()
-	cluster := &overtaken{Cluster: cfg.Cluster}
-	cfg.Cluster = cluster
-	server, err := api.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{t, node, server, apitest.Anna}
-	r.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", Digest: strings.Repeat("a", 64), SizeBytes: 1 << 20}})
-	for i := range 4 {
-		r.netboot(i, "")
-	}
-	b := r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200)))
-	shown := r.beginToWrite(0)
-	r.beginToWrite(1)
-	last := r.taskOn(3)
-	cluster.rival = fleet.StartInstall{TaskID: last.ID, Generation: last.Generation, PlanHash: last.PlanHash, SessionHash: "s3"}
-	r.ask("POST /batches/"+b.ID+"/cancel", types.CancelRequest{Writing: []string{shown}}, 200)
-	r.wantStatuses(wire.StatusCancelled, wire.StatusInstalling, wire.StatusCancelled, wire.StatusInstalling)
 }

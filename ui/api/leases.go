@@ -93,7 +93,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 			resting = new(restingLease(st, long))
 		}
 		former := st.FormerUser(addr.String(), s.cfg.Now())
-		if long == nil && former != nil && st.Level() >= fleet.LevelHistory {
+		if long == nil && former != nil {
 			resting = &types.Lease{Address: addr.String(), State: shared.LeaseResting, MAC: former.TargetMAC(),
 				MachineID: former.ID, Machine: former.Name, Why: "a previous lease may still be in use"}
 		}

@@ -68,10 +68,6 @@ func (s *Server) planAssignment(ctx context.Context, rows []*assignmentRow, e fl
 		return nil, fieldProblem("select", fmt.Sprintf("at most %d machines can get addresses from a pattern at a time, "+
 			"but %d are selected; select fewer machines", fleet.MaxEdits, len(rows)))
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHistory, "assign addresses from a pattern") })
-	if err != nil {
-		return nil, err
-	}
 	used := s.usedAddresses(ctx, e)
 	for _, p := range patterns {
 		if err := p.assign(rows, used); err != nil {

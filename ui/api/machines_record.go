@@ -53,7 +53,7 @@ func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Bod
 	return out, err
 }
 
-// checkNew is needed until all nodes are upgraded, because the rules ignore OnlyNew before that.
+// checkNew reports a failed precondition before checkDeclaration would report the same machine as a conflict.
 func (s *Server) checkNew(e fleet.MachineEdit) (err error) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if refused := st.CheckNew(e); refused != nil {

@@ -34,10 +34,7 @@ func (s *Server) replaceMachine(ctx context.Context, in *replaceIn) (*struct{ Bo
 	var plan *fleet.Replacement
 	var v types.Replacement
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelHistory, "replace a machine")
-		if err == nil {
-			plan, err = st.PlanReplacement(command)
-		}
+		plan, err = st.PlanReplacement(command)
 		if err == nil {
 			v = replacementView(st, plan)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -54,19 +53,6 @@ func (r batchRack) replace(texts ...string) {
 		r.Fatal(err)
 	}
 	r.ask("POST /machines/m0/replace", types.ReplaceRequest{Spare: "m1", PlanHash: plan.PlanHash}, 200)
-}
-
-func TestReplacingAMachineDuringAnUpgradeIsRefused(t *testing.T) {
-	t.Parallel()
-	node := apitest.NewNodeAt(fleet.LevelHistory - 1)
-	server, err := api.New(node.Config())
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := batchRack{t, node, server, apitest.Anna}
-	r.netboot(0, "")
-	r.netboot(1, "")
-	r.ask("POST /machines/m0/replace", `{"spare":"m1","dry_run":true}`, 409, "upgrade")
 }
 
 func TestASpareDoesNotGetANetworkFileForTheOldNICs(t *testing.T) {

@@ -78,9 +78,6 @@ func (s *Server) editSubnetOnce(ctx context.Context, nodes *networkNodes, subnet
 	if err := s.normalizeSettings(old, &next); err != nil {
 		return result, err
 	}
-	if err := s.checkKeysKnown(editedKeys(old, next)); err != nil {
-		return result, err
-	}
 	if err := nodes.checkFit(old, next); err != nil {
 		return result, err
 	}
@@ -136,16 +133,6 @@ func (s *Server) normalizeSettings(old fleet.NetworkSettings, next *fleet.Networ
 	p := types.NewProblem(http.StatusBadRequest, faults[0].Message)
 	p.Errors = faults[:min(len(faults), maxErrors)]
 	return p
-}
-
-// checkKeysKnown refuses settings that a node would ignore, because machines would then depend on which node answers.
-func (s *Server) checkKeysKnown(keys []string) (err error) {
-	for _, key := range []string{"search", "routes", "mtu"} {
-		if slices.Contains(keys, key) {
-			s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHistory, "set a network's "+key) })
-		}
-	}
-	return err
 }
 
 // checkFit refuses settings that a node of the network could not use.

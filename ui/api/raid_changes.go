@@ -57,10 +57,6 @@ func (s *Server) draftRAID(ctx context.Context, machines []*fleet.Machine, spec 
 	if len(machines) > maxRAIDChanges {
 		return d, fieldProblem("select", fmt.Sprintf("%d machines are selected; change at most %d at a time", len(machines), maxRAIDChanges))
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHistory, "change RAID volumes") })
-	if err != nil {
-		return d, err
-	}
 	d.plans, d.reviews = make([]fleet.RAIDPlan, len(machines)), make([]types.RAIDReview, len(machines))
 	failures := make([]error, len(machines))
 	var group errgroup.Group

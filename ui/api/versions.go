@@ -81,17 +81,8 @@ func withVersion(ctx context.Context, version string) context.Context {
 // hasPrecondition reports whether the caller has said what it expects to replace, which makes a replace field needless.
 func hasPrecondition(ctx context.Context) bool { return fleet.OriginOf(ctx).IfVersion != "" }
 
-// proposeIf proposes a command under the context's precondition. Until all nodes are upgraded, the rules ignore that,
-// and this node's state has to do.
-func (s *Server) proposeIf(ctx context.Context, body fleet.Body) (_ any, err error) {
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if st.Level() < fleet.LevelHistory {
-			err = st.CheckVersion(body, fleet.OriginOf(ctx).IfVersion)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
+// proposeIf proposes a command under the context's precondition, which the rules check.
+func (s *Server) proposeIf(ctx context.Context, body fleet.Body) (any, error) {
 	return s.cfg.Cluster.Propose(ctx, body)
 }
 

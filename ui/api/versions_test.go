@@ -32,29 +32,27 @@ func (r batchRack) askIf(header, route, body string, status int) string {
 
 func TestPreconditionHeaders(t *testing.T) {
 	t.Parallel()
-	for _, level := range []int{fleet.OldestLevel, fleet.Level} {
-		for _, c := range []struct{ put, body, delete string }{
-			{"PUT /presets/x", `{"names": "web#-{01..40}"}`, "DELETE /presets/x"},
-			{"PUT /pools/x", `{"longest_hours": #, "machines": []}`, "DELETE /pools/x"},
-			{"PUT /webhooks/x", `{"url": "https://chat.example/#"}`, "DELETE /webhooks/x"},
-			{"PUT /expectations/x", `{"select": "*", "expect": "nvme=#"}`, "DELETE /expectations/x"},
-			{"PUT /bmc-networks", `{"network": "10.0.9.0/24", "user": "u#"}`, "DELETE /bmc-networks?network=10.0.9.0/24"},
-			{"POST /profiles", `{"name": "x", "kind": "script", "script": "\u0023!ipxe\necho #"}`, "DELETE /profiles/x"},
-		} {
-			admin, ok := adminAt(t, level), 200
-			if c.put == "POST /profiles" {
-				ok = 201
-			}
-			body := func(n string) string { return strings.ReplaceAll(c.body, "#", n) }
-			admin.askIf("If-Match: *", c.put, body("1"), 412)
-			first := admin.askIf("If-None-Match: *", c.put, body("1"), ok)
-			admin.askIf("If-None-Match: *", c.put, body("2"), 412)
-			second := admin.askIf("If-Match: W/"+first, c.put, body("2"), ok)
-			admin.askIf("If-Match: "+first, c.put, body("3"), 412)
-			admin.askIf("If-Match: "+first, c.delete, "", 412)
-			admin.askIf("If-Match: "+second, c.delete, "", 204)
-			admin.askIf("If-Match: "+second, c.put, body("3"), 412)
+	for _, c := range []struct{ put, body, delete string }{
+		{"PUT /presets/x", `{"names": "web#-{01..40}"}`, "DELETE /presets/x"},
+		{"PUT /pools/x", `{"longest_hours": #, "machines": []}`, "DELETE /pools/x"},
+		{"PUT /webhooks/x", `{"url": "https://chat.example/#"}`, "DELETE /webhooks/x"},
+		{"PUT /expectations/x", `{"select": "*", "expect": "nvme=#"}`, "DELETE /expectations/x"},
+		{"PUT /bmc-networks", `{"network": "10.0.9.0/24", "user": "u#"}`, "DELETE /bmc-networks?network=10.0.9.0/24"},
+		{"POST /profiles", `{"name": "x", "kind": "script", "script": "\u0023!ipxe\necho #"}`, "DELETE /profiles/x"},
+	} {
+		admin, ok := adminAt(t, fleet.Level), 200
+		if c.put == "POST /profiles" {
+			ok = 201
 		}
+		body := func(n string) string { return strings.ReplaceAll(c.body, "#", n) }
+		admin.askIf("If-Match: *", c.put, body("1"), 412)
+		first := admin.askIf("If-None-Match: *", c.put, body("1"), ok)
+		admin.askIf("If-None-Match: *", c.put, body("2"), 412)
+		second := admin.askIf("If-Match: W/"+first, c.put, body("2"), ok)
+		admin.askIf("If-Match: "+first, c.put, body("3"), 412)
+		admin.askIf("If-Match: "+first, c.delete, "", 412)
+		admin.askIf("If-Match: "+second, c.delete, "", 204)
+		admin.askIf("If-Match: "+second, c.put, body("3"), 412)
 	}
 
 	admin, preset := adminAt(t, fleet.Level), `{"disk": "ssd"}`

@@ -48,8 +48,8 @@ func (r *rack) awaitMatches(filter string, n int) {
 }
 
 func (r *rack) addPool(machines int) {
-	r.run(r.nodesLPMOS("pool", "add", "lab", "--select", "*"))
-	r.run(r.nodesLPMOS("pool", "approve", "lab", "--over-cap", "--confirm", fmt.Sprint(machines)))
+	r.run(r.lpmos("pool", "add", "lab", "--select", "*"))
+	r.run(r.lpmos("pool", "approve", "lab", "--over-cap", "--confirm", fmt.Sprint(machines)))
 }
 
 func (r *rack) token(name, role string) string {

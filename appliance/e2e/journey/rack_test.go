@@ -58,7 +58,6 @@ type rack struct {
 	*lab.Rack
 	c       *lab.Client
 	dir     string
-	binary  string        // of its nodes
 	silence time.Duration // after which a wait fails
 }
 
@@ -112,7 +111,7 @@ func emptyRackRunning(t testing.TB, o lab.Options, running int) *rack {
 		cancel()
 		t.Fatal(err)
 	}
-	k := &rack{t: t, ctx: ctx, Rack: r, c: r.Client(), dir: dir, binary: o.Binary, silence: usualSilence + time.Duration(o.SelfTestSeconds)*time.Second}
+	k := &rack{t: t, ctx: ctx, Rack: r, c: r.Client(), dir: dir, silence: usualSilence + time.Duration(o.SelfTestSeconds)*time.Second}
 	t.Cleanup(func() {
 		cancel()
 		if err := r.Wait(); err != nil {
@@ -501,13 +500,6 @@ func (r *rack) leader() string {
 func (r *rack) lpmos(args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(r.ctx, thisBuild(r.t), args...)
 	cmd.Env = append(os.Environ(), "LPMOS_DATA_DIR="+r.well().DataDir())
-	return cmd
-}
-
-// nodesLPMOS is the CLI of the nodes' own release. A node of the previous release refuses some of this build's requests.
-func (r *rack) nodesLPMOS(args ...string) *exec.Cmd {
-	cmd := r.lpmos(args...)
-	cmd.Path = r.binary
 	return cmd
 }
 

@@ -162,14 +162,19 @@ func upgradeOnce(t *testing.T, old string) {
 	l.verify()
 }
 
+// newFeatures are commands that need the unreleased log level. It is empty until that level has a feature.
+var newFeatures = []string{}
+
 // tryNewFeatures uses what the previous release lacks. It must be refused with the names of the nodes that are behind,
 // and work once there are none.
 func (h *host) tryNewFeatures(behind ...*host) {
 	h.s.Helper()
-	out, err := h.try("lpmos preset add default-mtu --image tiny --static --mtu none")
-	isUnnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
-	if len(behind) == 0 && err != nil || slices.ContainsFunc(behind, isUnnamed) {
-		// Reported at the end, so that the rest of the round still runs.
-		h.s.Cleanup(func() { h.s.Errorf("with %d old nodes, a new feature gave %q (%v)", len(behind), out, err) })
+	for _, command := range newFeatures {
+		out, err := h.try(command)
+		isUnnamed := func(old *host) bool { return !strings.Contains(out, old.name) }
+		if (len(behind) == 0 && err != nil) || slices.ContainsFunc(behind, isUnnamed) {
+			// Reported at the end, so that the rest of the round still runs.
+			h.s.Cleanup(func() { h.s.Errorf("with %d old nodes, %s gave %q (%v)", len(behind), command, out, err) })
+		}
 	}
 }

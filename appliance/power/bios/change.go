@@ -70,9 +70,8 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 		return err
 	}
 	note := f.noteOf(p, r)
-	hasJobs := false
 	var tooOld error
-	s.Cluster.View(func(st *fleet.State) { hasJobs, tooOld = st.Level() >= fleet.LevelHistory, st.CheckFeatures(note) })
+	s.Cluster.View(func(st *fleet.State) { tooOld = st.CheckFeatures(note) })
 	switch {
 	case r.Restart && tooOld != nil:
 		return tooOld
@@ -80,12 +79,9 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 		return nil
 	case note.Power != "" && r.Power != note.Power && r.Power != fleet.ChangeRestart:
 		return refuse(m, http.StatusPreconditionFailed, "the power state has changed since the review; nothing was sent, so review it again")
-	case hasJobs:
-		p.jobID = s.NewID()
-		note.JobID = p.jobID
-	default:
-		note.Job = nil
 	}
+	p.jobID = s.NewID()
+	note.JobID = p.jobID
 	if _, err := s.Cluster.Propose(ctx, note); err != nil || len(p.values) == 0 {
 		return err
 	}
@@ -97,7 +93,7 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 	if len(p.Names(types.BIOSPending)) == 0 && !changesValues(p.BIOSResult) { // a pending value was only taken back
 		p.PowerAction = ""
 	}
-	if hasJobs && ctx.Err() == nil { // otherwise the leader finds out what the BMC has
+	if ctx.Err() == nil { // otherwise the leader finds out what the BMC has
 		_, _ = s.Cluster.Propose(ctx, p.outcome(err, isRefused)) // likewise
 	}
 	return err

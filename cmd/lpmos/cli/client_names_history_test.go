@@ -22,7 +22,6 @@ func TestFindingATaskDoesNotFetchTheHistory(t *testing.T) {
 		"/api/v1/machines/idle":    types.Machine{ID: "idle"},
 		"/api/v1/machines/retried": types.Machine{ID: "retried", TaskID: id(7)},
 		"/api/v1/tasks/" + id(7):   types.Task{ID: id(7), Status: wire.StatusReady},
-		"/api/v1/machines":         types.MachineList{},
 	}
 	var sent atomic.Int64
 	mux := http.NewServeMux()
@@ -42,7 +41,7 @@ func TestFindingATaskDoesNotFetchTheHistory(t *testing.T) {
 		sent.Add(int64(len(page.Tasks)))
 		_ = json.NewEncoder(w).Encode(page)
 	})
-	mux.HandleFunc("/api/v1/machines/lookup", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusMethodNotAllowed) })
+	mux.HandleFunc("/api/v1/machines/lookup", lookUpAmong())
 	node := httptest.NewServer(mux)
 	t.Cleanup(node.Close)
 	c, err := client.New(node.URL, nil)

@@ -7,19 +7,39 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/shared"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// listingNode answers only the three lists, with ids that were made at nearly the same time.
+// lookUpAmong serves the lookup route for machines that are known by their ID and name.
+func lookUpAmong(machines ...*fleet.Machine) http.HandlerFunc {
+	all := shared.Fleet{Machines: machines, Find: func(key string) (*fleet.Machine, error) {
+		for _, m := range machines {
+			if m.ID == key || m.Name == key {
+				return m, nil
+			}
+		}
+		return nil, types.NewProblem(http.StatusNotFound, "machine "+key+" not found")
+	}}
+	return func(w http.ResponseWriter, r *http.Request) {
+		var request types.MachineLookup
+		_ = json.NewDecoder(r.Body).Decode(&request)
+		found, _ := all.LookUp(request.Words) // it fails only for thousands of words
+		_ = json.NewEncoder(w).Encode(found)
+	}
+}
+
+// listingNode answers only lookups and two lists, with ids that were made at nearly the same time.
 func listingNode(t *testing.T) *client.Client {
 	t.Helper()
+	lookUp := lookUpAmong(
+		&fleet.Machine{ID: "m-01kd3v7q8waaaaaaaaaaaaaaaa", Name: "web-14"},
+		&fleet.Machine{ID: "m-01kd3v7q8wbbbbbbbbbbbbbbbb", Name: "m-01kd3v7q8wa"},
+		&fleet.Machine{ID: "m-01kd4000000000000000000000", Name: "m-02"},
+	)
 	lists := map[string]any{
-		"/api/v1/machines": types.MachineList{Machines: []types.Machine{
-			{ID: "m-01kd3v7q8waaaaaaaaaaaaaaaa", Name: "web-14"},
-			{ID: "m-01kd3v7q8wbbbbbbbbbbbbbbbb", Name: "m-01kd3v7q8wa"},
-			{ID: "m-01kd4000000000000000000000", Name: "m-02"},
-		}},
 		"/api/v1/tasks": types.TaskPage{Tasks: []types.Task{
 			{ID: "t-01kd3v7q8waaaaaaaaaaaaaaab", MachineName: "web-14"},
 			{ID: "t-01kd3v7q8waaaaaaaaaaaaaaaa", MachineName: "web-13"},
@@ -28,8 +48,8 @@ func listingNode(t *testing.T) *client.Client {
 		"/api/v1/batches": map[string]any{"batches": []types.Batch{{ID: "b-01kd3v7q8waaaaaaaaaaaaaaaa"}, {ID: "b-01kd3v7q9xaaaaaaaaaaaaaaaa"}}},
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost { // like a 0.9 node, it has no lookup route
-			w.WriteHeader(http.StatusMethodNotAllowed)
+		if r.URL.Path == "/api/v1/machines/lookup" {
+			lookUp(w, r)
 			return
 		}
 		if lists[r.URL.Path] == nil {

@@ -1,43 +1,13 @@
 package cli
 
 import (
-	"encoding/json"
 	"maps"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
-
-func TestMachinesAreFoundAtANodeThatOnlyLooksUpIDs(t *testing.T) {
-	t.Parallel()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			w.WriteHeader(http.StatusMethodNotAllowed)
-			return
-		}
-		if r.URL.RequestURI() != "/api/v1/machines?limit=1000" {
-			http.NotFound(w, r)
-			return
-		}
-		_ = json.NewEncoder(w).Encode(types.MachineList{Machines: []types.Machine{{ID: "m-1", Name: "web", IDs: fleet.IDs{MACs: []string{"52:54:00:aa:bb:01"}}}}})
-	}))
-	defer old.Close()
-	c, err := client.New(old.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"web": "m-1", "52-54-00-AA-BB-01": "m-1", "db": ""} {
-		if id, err := MachineID(t.Context(), c, name); id != want || (err != nil) != (want == "") {
-			t.Errorf("%s is %q (%v), want %q", name, id, err, want)
-		}
-	}
-}
 
 func TestHowLongASystemWasNotSeen(t *testing.T) {
 	t.Parallel()

@@ -68,7 +68,7 @@ func nameTerm(ctx context.Context, c *client.Client, lookup types.MachineLookup)
 	if isAlone && !namerange.Contains(lookup.Words[0]) {
 		return "", nil, nil
 	}
-	found, err := cli.LookUp(ctx, c, lookup)
+	found, err := c.LookUpMachines(ctx, lookup)
 	if err != nil || (isAlone && !found.Words[0].Range) {
 		return "", nil, err
 	}

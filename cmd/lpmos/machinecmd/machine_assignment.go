@@ -19,7 +19,7 @@ func applyEdit(n *cli.Node, cmd *cobra.Command, c *client.Client, edit types.Mac
 	r := edit.Record
 	hasLabelPattern := slices.ContainsFunc(slices.Collect(maps.Values(r.Labels)), shared.IsPatternLabel)
 	if hasLabelPattern || shared.HasPattern(r.Address) || shared.HasPattern(r.Address6) {
-		edit.Assignment = "preview" // a node that would store a pattern as text rejects this field
+		edit.Assignment = "preview"
 		plan, err := c.PlanAction(cmd.Context(), edit)
 		if err != nil {
 			return err

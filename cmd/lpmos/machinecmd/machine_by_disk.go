@@ -39,7 +39,7 @@ func machineOrOwnerOfDisk(cmd *cobra.Command, c *client.Client, word string) (st
 	case len(owners) == 1:
 		return owners[0].ID, nil
 	}
-	inCluster, err := cli.LookUp(ctx, c, types.MachineLookup{})
+	inCluster, err := c.LookUpMachines(ctx, types.MachineLookup{})
 	if err != nil {
 		return "", err
 	}

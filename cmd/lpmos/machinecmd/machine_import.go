@@ -48,7 +48,6 @@ func machineImport(node *cli.Node) *cobra.Command {
 			var source hostSource
 			var err error
 			if netBox.url != "" {
-				// A 0.9 node refuses this parameter. It must, because it would let live servers PXE boot and replace their addresses.
 				o.SkipUnchanged = true
 				source, err = netBox.fetch(cmd)
 			} else {

@@ -101,7 +101,7 @@ func poolAdd(node *cli.Node) *cobra.Command {
 			if len(args) == 0 || len(args) == 1 && flags.filter == "" {
 				return &cli.UsageError{Err: errors.New("specify a pool name, followed by machines or --select")}
 			}
-			_, err := c.Pool(cmd.Context(), args[0]) // nodes of release 0.9 ignore the precondition
+			_, err := c.Pool(cmd.Context(), args[0]) // first, or the error could be about the machines that it already has
 			if err == nil {
 				return &cli.ConflictError{Err: fmt.Errorf("pool %s already exists; to change it, use lpmos pool set", args[0])}
 			}

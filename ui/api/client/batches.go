@@ -20,7 +20,6 @@ func (c *Client) Preset(ctx context.Context, name string) (types.Preset, error) 
 
 // PutPreset creates or replaces a preset.
 func (c *Client) PutPreset(ctx context.Context, p types.Preset) (types.Preset, error) {
-	p.Version = "" // see IfVersion; nodes of release 0.9 refuse the field
 	return call[types.Preset](ctx, c, http.MethodPut, segment("presets", p.Name), nil, p)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // IfVersion returns a copy of the client that changes or deletes an object only if it still has this version, which
-// is the Version field of the object that was read. An empty version, as from a node of release 0.9, requires nothing.
+// is the Version field of the object that was read. An empty version requires nothing.
 func (c *Client) IfVersion(version string) *Client {
 	other := *c
 	other.precondition = nil
