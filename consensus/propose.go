@@ -37,10 +37,6 @@ func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	if old := n.below(fleet.LevelOf(body)); len(old) > 0 {
 		return nil, refused("not every node supports this yet; first upgrade these nodes: %s", strings.Join(old, ", "))
 	}
-	var tooNew error
-	if n.View(func(s *fleet.State) { tooNew = s.CheckFeatures(body) }); tooNew != nil {
-		return nil, tooNew
-	}
 	if fin, ok := body.(fleet.FinishInstall); ok {
 		// The rule asks which stage was reached; the newest answer may not be in
 		// the log yet.

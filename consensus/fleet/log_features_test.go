@@ -8,9 +8,6 @@ func TestNewFeaturesNameTheNodesToUpgrade(t *testing.T) {
 		"a": {ID: "a", Name: "n1", Level: Level},
 		"b": {ID: "b", Name: "n2", Level: OldestLevel},
 	}}
-	if err := s.CheckFeatures(CreateTask{}); err != nil {
-		t.Errorf("an ordinary task: %v", err)
-	}
 	wantError(t, s.CheckLevel(Level, "use a new feature"), "first upgrade these nodes: n2")
 	s.level = Level
 	if err := s.CheckLevel(Level, "use a new feature"); err != nil {

@@ -25,7 +25,7 @@ func nextBootLife(st *fleet.State, req types.BatchRequest) (time.Duration, error
 	if req.Roll != nil {
 		batch.Roll = &fleet.RollPlan{}
 	}
-	return life, cmp.Or(st.CheckFeatures(batch), batch.CheckNextBoot())
+	return life, batch.CheckNextBoot()
 }
 
 // startOfTask is startOf for a task that may be a draft, and then does not inherit from the task that it replaces.

@@ -339,7 +339,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 	var plan wire.Plan
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = cmp.Or(st.CheckFeatures(cmd), st.CheckTask(cmd)) // would creating the task be refused?
+		err = st.CheckTask(cmd) // would creating the task be refused?
 		if err == nil && m != nil && m.OutOfService != "" {
 			err = st.CheckFree(m, cmd.Spec.Settings, s.cfg.Now())
 		}

@@ -70,11 +70,7 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 		return err
 	}
 	note := f.noteOf(p, r)
-	var tooOld error
-	s.Cluster.View(func(st *fleet.State) { tooOld = st.CheckFeatures(note) })
 	switch {
-	case r.Restart && tooOld != nil:
-		return tooOld
 	case r.DryRun || (len(p.values) == 0 && !r.Restart):
 		return nil
 	case note.Power != "" && r.Power != note.Power && r.Power != fleet.ChangeRestart:
