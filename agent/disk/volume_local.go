@@ -3,6 +3,7 @@ package disk
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"iter"
 	"slices"
 	"strings"
 )
@@ -116,38 +117,58 @@ func lvmSum(b []byte) uint32 { return ^crc32.Update(^uint32(0xf597a6cf), crc32.I
 // physicalVolumes returns the ids in a group's text, as labels have them. For a group shared with
 // other machines it includes an id that matches no volume.
 func physicalVolumes(text string) (ids []string) {
-	var sections []string
-	var last string // the name before a brace or an equals sign
-	for len(text) > 0 {
-		switch c := text[0]; {
-		case c == '#':
-			_, text, _ = strings.Cut(text, "\n")
-			continue
-		case c == '{':
-			sections = append(sections, last)
-		case c == '}' && len(sections) > 0:
-			sections = sections[:len(sections)-1]
-		case c == '"':
-			value, rest, _ := strings.Cut(text[1:], `"`)
-			text = rest
-			switch {
-			case last == "id" && len(sections) == 3 && sections[1] == "physical_volumes":
-				ids = append(ids, strings.ReplaceAll(value, "-", ""))
-			case sharedGroup(last, value):
-				ids = append(ids, "shared")
-			}
-			continue
-		case c > ' ' && c != '=' && c != '[' && c != ']' && c != ',' && c != '}':
-			n := strings.IndexAny(text, " \t\n={}[],\"#")
-			if n < 0 {
-				return ids
-			}
-			last, text = text[:n], text[n:]
-			continue
+	for setting := range lvmSettings(text) {
+		switch {
+		case setting.isVolumeID():
+			ids = append(ids, strings.ReplaceAll(setting.value, "-", ""))
+		case sharedGroup(setting.key, setting.value):
+			ids = append(ids, "shared")
 		}
-		text = text[1:]
 	}
 	return ids
+}
+
+// lvmSetting is a quoted value in a group's text. The outermost section has the name of the group.
+type lvmSetting struct {
+	sections   []string
+	key, value string
+}
+
+func (s lvmSetting) isVolumeID() bool {
+	return s.key == "id" && len(s.sections) == 3 && s.sections[1] == "physical_volumes"
+}
+
+func lvmSettings(text string) iter.Seq[lvmSetting] {
+	return func(yield func(lvmSetting) bool) {
+		var sections []string
+		var last string // the name before a brace or an equals sign
+		for len(text) > 0 {
+			switch c := text[0]; {
+			case c == '#':
+				_, text, _ = strings.Cut(text, "\n")
+				continue
+			case c == '{':
+				sections = append(sections, last)
+			case c == '}' && len(sections) > 0:
+				sections = sections[:len(sections)-1]
+			case c == '"':
+				value, rest, _ := strings.Cut(text[1:], `"`)
+				text = rest
+				if !yield(lvmSetting{sections, last, value}) {
+					return
+				}
+				continue
+			case c > ' ' && !strings.ContainsRune("=[],}", rune(c)):
+				n := strings.IndexAny(text, " \t\n={}[],\"#")
+				if n < 0 {
+					return
+				}
+				last, text = text[:n], text[n:]
+				continue
+			}
+			text = text[1:]
+		}
+	}
 }
 
 // sharedGroup reports whether a setting in a group's text says that more depends on the

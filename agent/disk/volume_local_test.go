@@ -69,6 +69,13 @@ func TestLVMThatEndsOnOneDisk(t *testing.T) {
 	if inB.Array != inC.Array || inB.Member == inC.Member || inB.Members != 2 || inA.Array == inB.Array || inA.Members != 1 || inNone.Members != 1 {
 		t.Errorf("memberships: %+v, %+v, %+v, %+v", inA, inB, inC, inNone)
 	}
+	ofA, ofB, ofC, ofNone := a.Group("lvm2"), b.Group("lvm2"), c.Group("lvm2"), d.Group("lvm2")
+	if ofB != ofC || ofB != (Group{ofB.ID, group + "b", 2}) || ofA != (Group{ofA.ID, group + "a", 1}) {
+		t.Errorf("got groups %+v, %+v and %+v, want one on the first volume and one on the others", ofA, ofB, ofC)
+	}
+	if ofA.ID == ofB.ID || ofNone != (Group{ID: inNone.Member, Volumes: 1}) {
+		t.Errorf("got %+v and %+v, and %+v for a free volume; want three identities", ofA, ofB, ofNone)
+	}
 	damaged := read(t, one)
 	damaged[bytes.Index(damaged, []byte("physical_volumes"))]++
 	if Alone("lvm2", []*Volume{Open(bytes.NewReader(damaged), 0, 16*mib)}) {

@@ -46,14 +46,19 @@ func (v *Volume) fatSerial() string {
 // UUIDInArray is for a member of a Linux RAID. It returns the UUID of the array's file system if that begins on
 // this member, as it does on each half of a mirror.
 func (v *Volume) UUIDInArray() string {
-	start, end := int64(0), md090(v.size) // before a superblock at the end, of either version
+	start, end := v.mdData()
+	inner := Open(v.r, v.base+start, end-start)
+	kind, _ := inner.Identify()
+	return inner.UUID(kind)
+}
+
+// mdData returns where a member of a Linux RAID has its share of the array's data.
+func (v *Volume) mdData() (start, end int64) {
 	sb, isVersion1 := v.mdSuperblock()
 	if isVersion1 {
 		start = int64(min(binary.LittleEndian.Uint64(sb[mdDataOffset:]), uint64(v.size/512))) * 512
 	}
-	inner := Open(v.r, v.base+start, end-start)
-	kind, _ := inner.Identify()
-	return inner.UUID(kind)
+	return start, md090(v.size) // before a superblock at the end, of either version
 }
 
 // PartUUID returns what PARTUUID= finds a partition of the table by. It is empty if there is none.

@@ -122,6 +122,7 @@ func (m machine) disk(name string, said answer) wire.Disk {
 	}
 	stored := m.probe.Stored(d)
 	d.Contents, d.Seeds, d.Arrays, d.UUIDs = stored.Contents, stored.Seeds, stored.Arrays, stored.UUIDs
+	d.Groups = stored.Groups
 	d.RevokedBootloaders = revokedAmong(stored.Bootloaders, m.level)
 	if said.statusAborted && d.Contents.Unreadable == "" { // so no sanitize has failed, and the command is blocked
 		said.offer.Commands = nil

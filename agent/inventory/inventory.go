@@ -100,7 +100,7 @@ func fit(inv *wire.Inventory) {
 	}
 	size := keys
 	for _, d := range inv.Disks {
-		size += diskCost + partitionCost*(len(d.Contents.Partitions)+len(d.Arrays))
+		size += diskCost + partitionCost*(len(d.Contents.Partitions)+len(d.Arrays)+len(d.Groups))
 	}
 	if size+pciCost*len(inv.PCI) > maxReport {
 		inv.TrimPCI(max(fewestPCI, (maxReport-size)/pciCost), quirks.IsGPU)
@@ -109,7 +109,7 @@ func fit(inv *wire.Inventory) {
 		size = keys
 		for i := range inv.Disks {
 			clip(&inv.Disks[i].Contents.Partitions, most, &inv.Truncated)
-			size += diskCost + partitionCost*(len(inv.Disks[i].Contents.Partitions)+len(inv.Disks[i].Arrays))
+			size += diskCost + partitionCost*(len(inv.Disks[i].Contents.Partitions)+len(inv.Disks[i].Arrays)+len(inv.Disks[i].Groups))
 		}
 	}
 	fitUUIDs(inv.Disks, maxReport-size-pciCost*len(inv.PCI))

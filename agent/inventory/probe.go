@@ -45,6 +45,7 @@ type Stored struct {
 	Contents wire.Contents      `json:"contents"`
 	Seeds    []int              `json:"seeds,omitempty"`
 	Arrays   []wire.ArrayPart   `json:"arrays,omitempty"`
+	Groups   []wire.Group       `json:"groups,omitempty"`
 	UUIDs    []wire.VolumeUUIDs `json:"uuids,omitempty"`
 	// Bootloaders are all that have SBAT data. A wire.Disk lists only the revoked ones.
 	Bootloaders []Bootloader `json:"bootloaders,omitempty"`
@@ -105,7 +106,7 @@ func (l Linux) Stored(d wire.Disk) Stored {
 	size := int64(d.SizeBytes)
 	d.Contents = Contents(f, size, d.LogicalSector)
 	return Stored{Contents: d.Contents, Seeds: Seeds(f, size, d.Contents), Arrays: Arrays(f, d), UUIDs: UUIDs(f, d),
-		Bootloaders: Bootloaders(f, d)}
+		Groups: Groups(f, d), Bootloaders: Bootloaders(f, d)}
 }
 
 // Residue implements Probe.

@@ -119,6 +119,7 @@ func (s *standIns) inventory(inv *wire.Inventory) {
 		d := &inv.Disks[i]
 		d.Serial, d.WWN = s.serial(d.Serial), s.wwn(d.WWN)
 		s.stored(&d.Contents, d.Arrays, d.UUIDs)
+		s.groups(d.Groups)
 		for j, b := range d.RevokedBootloaders {
 			d.RevokedBootloaders[j].Path = s.bootloaderPath(b.Path)
 		}
@@ -193,11 +194,19 @@ func (s *standIns) stored(c *wire.Contents, arrays []wire.ArrayPart, uuids []wir
 	}
 }
 
+func (s *standIns) groups(groups []wire.Group) {
+	for i, g := range groups {
+		groups[i].ID = s.id(g.ID)
+		groups[i].Name = s.label(g.Name)
+		groups[i].Array = s.id(g.Array)
+	}
+}
+
 // commonLabels are given by installers and images. They name nobody, and the planner goes by some of them.
 const commonLabels = "|efi|esp|uefi|bios|boot|root|rootfs|swap|home|var|data|oem|primary|cidata|cidata-old|config-2|cloudimg-rootfs|" +
 	"meta|state|ephemeral|bios-boot|efi-system|usr-a|usr-b|oem-config|reserved|powerpc-prep-boot|efi system partition|efi system|" +
 	"bios boot partition|linux filesystem|linux lvm|linux raid|linux swap|basic data partition|microsoft reserved partition|" +
-	"system reserved|recovery|" + wire.SampleLabel + "|"
+	"system reserved|recovery|pve|pbs|pmg|pdm|rpool|" + wire.SampleLabel + "|"
 
 func (s *standIns) label(label string) string {
 	lower := strings.ToLower(label)

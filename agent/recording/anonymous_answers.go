@@ -32,6 +32,7 @@ func (s *standIns) answers(a *Answers) {
 	for _, d := range a.Disks {
 		if d.Stored != nil {
 			s.stored(&d.Stored.Contents, d.Stored.Arrays, d.Stored.UUIDs)
+			s.groups(d.Stored.Groups)
 			s.bootloaders(d.Stored.Bootloaders, sbat.ParseVariable(a.Files[sbatLevelFile]))
 		}
 		for i := range d.Commands {

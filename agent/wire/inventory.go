@@ -132,6 +132,8 @@ type Disk struct {
 	// Arrays says which Linux RAID, LVM groups and ZFS pools the disk is part of; see ArraysWithin. Like
 	// Seeds, it is no part of Contents.
 	Arrays []ArrayPart `json:"arrays,omitempty"`
+	// Groups has an entry for each of its volumes in an LVM group or ZFS pool, and is no part of Contents either.
+	Groups []Group `json:"groups,omitempty"`
 	// UUIDs are those of its volumes, and no part of Contents either. Older agents report none.
 	UUIDs []VolumeUUIDs `json:"uuids,omitempty"`
 	// RevokedBootloaders are those on the disk that Inventory.SBATLevel revokes. They are no part of Contents.

@@ -48,6 +48,7 @@ func clean(req *wire.ReportRequest) {
 	for i := range inv.Disks {
 		inv.Disks[i].Seeds = inv.Disks[i].Seeds[:cap(len(inv.Disks[i].Seeds), 129)]
 		inv.Disks[i].Arrays = inv.Disks[i].Arrays[:cap(len(inv.Disks[i].Arrays), maxList)]
+		inv.Disks[i].Groups = inv.Disks[i].Groups[:cap(len(inv.Disks[i].Groups), wire.MaxGroups)]
 		inv.Disks[i].UUIDs = inv.Disks[i].UUIDs[:cap(len(inv.Disks[i].UUIDs), wire.MaxVolumeUUIDs)]
 		if offer := inv.Disks[i].Erasing; offer != nil {
 			offer.Commands = offer.Commands[:cap(len(offer.Commands), 32)]

@@ -181,6 +181,7 @@ func (d diskFile) inspect(described *wire.Disk) {
 	described.Residue = inventory.Residue(f, *described)
 	described.Seeds = inventory.Seeds(f, int64(d.Bytes), described.Contents)
 	described.Arrays = inventory.Arrays(f, *described)
+	described.Groups = inventory.Groups(f, *described)
 	described.UUIDs = inventory.UUIDs(f, *described)
 }
 
