@@ -21,9 +21,10 @@ import (
 
 // The simulated installer understands no answer file format. It only looks for disks and URLs in the text.
 var (
-	answerURL    = lazyregexp.New(`http://[\w.:-]+` + fleet.AnswerPath + `[\w-]+/[\w.-]*`)
-	upURL        = lazyregexp.New(`http://[\w.:-]+/up/[\w-]+`)
-	takesAnyDisk = lazyregexp.New(`clearpart|partman-auto|--firstdisk`)
+	answerURL = lazyregexp.New(`http://[\w.:-]+` + fleet.AnswerPath + `[\w-]+/[\w.-]*`)
+	upURL     = lazyregexp.New(`http://[\w.:-]+/up/[\w-]+`)
+	// runsFirstBoot matches the setting of answer.toml that makes Proxmox run the file proxmox-first-boot.
+	runsFirstBoot = lazyregexp.New(`(?m)^source *= *["']from-iso`)
 )
 
 // What the fleet prints after a machine's name, for programs that follow it.
@@ -49,9 +50,9 @@ func (m *machine) runProfile(ctx context.Context, script string) error {
 	if err != nil {
 		return err
 	}
-	targets := m.hw.disksNamedIn(text)
-	if len(targets) == 0 {
-		return errors.New("the boot profile names no disk, and only installers are simulated")
+	targets, err := disksNamedIn(text, m.hw.inv.Disks[:len(m.hw.files)])
+	if err != nil {
+		return err
 	}
 	m.installerStarts++
 	m.r.Say("%s %s (%d so far)", m.name(), InstallerStartedLine, m.installerStarts)
@@ -103,24 +104,11 @@ func (m *machine) fetchAnswers(ctx context.Context, script string) (string, erro
 			return "", fmt.Errorf("the installer cannot download %s: %w", path.Base(url), err)
 		}
 		text += "\n" + string(answer)
-	}
-	return text, nil
-}
-
-// disksNamedIn returns indexes into h.files. An installer that partitions without naming a disk takes the first.
-func (h *hardware) disksNamedIn(text string) (named []int) {
-	for i := range h.files {
-		planned := planning.PlanDisk(h.inv.Disks[i])
-		stablePath, err := planning.DiskPath(&planned)
-		id := strings.TrimPrefix(strings.TrimPrefix(path.Base(stablePath), "wwn-"), "nvme-") // as in {{disk_id}}
-		if (err == nil && strings.Contains(text, id)) || strings.Contains(text, "/dev/"+h.inv.Disks[i].Name) {
-			named = append(named, i)
+		if name == "proxmox.iso" && runsFirstBoot.Match(answer) {
+			text += "\n" + base + "proxmox-first-boot"
 		}
 	}
-	if named == nil && len(h.files) > 0 && takesAnyDisk.MatchString(text) {
-		return []int{0}
-	}
-	return named
+	return text, nil
 }
 
 // writeInstallerOS replaces the disk's contents with a GPT and one XFS partition, whose GUIDs are new each time.
