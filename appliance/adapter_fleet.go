@@ -178,7 +178,7 @@ func installerOf(s *fleet.State, m *fleet.Machine, mac string) *stall.Installer 
 	if p == nil {
 		return nil
 	}
-	installer := &stall.Installer{Profile: p.Name, Since: m.LastBoot.At, Reports: p.Reports()}
+	installer := &stall.Installer{Profile: p.Name, Since: m.LastBoot.At, Reports: p.AsRead(nil).Reports()}
 	for _, a := range p.Answers {
 		installer.Answers = append(installer.Answers, a.Name)
 	}

@@ -93,6 +93,10 @@ func (i imageAdapter) SignedBy(ctx context.Context, digest string, size uint64, 
 	return program.SignedBy
 }
 
+func (i imageAdapter) ArchOf(ctx context.Context, file fleet.ProfileFile) string {
+	return imagesync.ArchOf(ctx, i.store, file)
+}
+
 func (i imageAdapter) Fetch(ctx context.Context, url string, o api.ImportOptions) (api.ImportedImage, error) {
 	if o.Sums != "" {
 		digest, err := i.fetcher.StatedSum(ctx, url, o.Sums)

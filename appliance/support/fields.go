@@ -52,7 +52,7 @@ var fields = map[string]string{
 	"batches": "actions created_at erase erased failed finished_at id image machines machine_id name state task_id text total up waiting",
 	"images": `arch copies complete incomplete problem silent text created_at facts bios fixed kernel lacks no_entry no_seed os root table uefi
 		name os_type os_version sector_bytes size_bytes stored_bytes used_by`,
-	"profiles": "built_in created_at erases kind name bios uefi kernel initrds signed_by size_bytes",
+	"profiles": "arch built_in created_at erases kind name bios uefi kernel initrds signed_by size_bytes",
 }
 
 // logFields are the attributes of log records. Tokens, sessions, pairing codes and the paths of

@@ -136,7 +136,7 @@ func (s *State) recordTurn(b *Batch, place int, c Command, f audit.Fact) {
 
 // CheckRolls rejects a machine that a rollout would shut down only to leave it waiting for a user.
 func (s *State) CheckRolls(m *Machine, t *Task) error {
-	if p := s.profiles[t.Spec.Profile]; p != nil && !p.Reports() {
+	if p := s.profiles[t.Spec.Profile]; p != nil && !s.InstallerReports(t) {
 		return refuse(Precondition, "profile %s does not report when its OS is up, so it cannot be used in a rollout; "+
 			"have the installed OS send a POST to {{up}}, or omit --at-a-time", p.Name)
 	}

@@ -203,6 +203,9 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"replace_machine": ReplaceMachine{},
 	},
+	LevelEvidence: {
+		"describe_profile": DescribeProfile{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

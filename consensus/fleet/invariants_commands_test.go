@@ -224,6 +224,9 @@ func anyBootBody(t *rapid.T, r *rig, machine, fresh string) Body {
 	case 0:
 		b := installer()
 		b.Profile.Text = rapid.SampledFrom([]string{"", "another"}).Draw(t, "text")
+		if rapid.IntRange(0, 3).Draw(t, "describes") == 3 {
+			return DescribeProfile{Name: b.Profile.Name, Digest: b.Profile.sum(), Arch: oneOf(t, "arch", "amd64", "arm64")}
+		}
 		return b
 	case 1:
 		return DeleteProfile{Name: "d-i"}

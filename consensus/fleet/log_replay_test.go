@@ -210,6 +210,7 @@ func writeLog(t *testing.T, name string) {
 	ipv6InLog(do)
 	replacementInLog(r, do)
 	level11InLog(logWriter{r, write})
+	level12InLog(logWriter{r, write})
 	if t.Failed() {
 		t.FailNow()
 	}

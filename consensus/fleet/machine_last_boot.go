@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // ProfileBoot is a one-time boot that a machine has started.
@@ -27,7 +28,7 @@ type ProfileBoot struct {
 
 	Disk      *wire.PlanDisk  `json:"disk,omitempty"` // that may be erased
 	AlsoDisks []wire.PlanDisk `json:"also_disks,omitempty"`
-	// Unchosen counts the last of AlsoDisks that were not chosen for the OS, though the installer might erase them.
+	// Unchosen counts the last of its disks that were not chosen for the OS, though the installer might erase them.
 	Unchosen int     `json:"unchosen,omitempty"`
 	PlanHash string  `json:"plan_hash,omitempty"`
 	CameUp   *CameUp `json:"came_up,omitempty"`
@@ -107,6 +108,9 @@ func (s *State) afterTake(old *Machine, n *NextBoot, p *Profile, mac string, c C
 	written := n.Disks()
 	if s.level >= LevelHosts {
 		taken.Unchosen = max(0, len(written)-p.ChosenDisks(n.AlsoDisks))
+	}
+	if s.planSays(n.Plan, planning.InstallerChoosesDisk) {
+		taken.Unchosen = len(written)
 	}
 	if s.level >= LevelHistory { // a data disk that the installer may have spared must not look like its OS
 		written = written[:len(written)-taken.Unchosen]

@@ -107,6 +107,9 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	if level < LevelHistory {
 		b.Inventory = withoutResidue(b.Inventory)
 	}
+	if level < LevelEvidence {
+		b.Inventory = withoutGroups(b.Inventory)
+	}
 	ids := b.Classification.ids(&b.Inventory)
 	if level < LevelPlans {
 		b.Inventory, ids = withoutDeviceFacts(b.Inventory), idsOfLevel4(b.Inventory)

@@ -58,6 +58,7 @@ func (s *State) withInstalledContents(inv *wire.Inventory, t *Task) *wire.Invent
 		for i := range inv.Disks { // withContents has copied them
 			if d := &inv.Disks[i]; d.ID() == id {
 				d.Contents, d.Seeds, d.Arrays, d.UUIDs = c, nil, arrays, nil
+				d.Groups = nil
 				d.RevokedBootloaders, d.Residue = nil, ""
 			}
 		}

@@ -19,10 +19,11 @@ type keeper struct {
 
 func (k keeper) Check(in planning.Input) error {
 	in.Settings = k.before.WithServedValues(in.Settings, in.Machine)
-	return k.Planner.Check(in)
+	return k.Planner.Check(k.withReadAnswers(in))
 }
 
 func (k keeper) Make(in planning.Input) (wire.Plan, error) {
+	in = k.withReadAnswers(in)
 	if in.Settings.Profile != "" {
 		return k.planInstaller(in)
 	}

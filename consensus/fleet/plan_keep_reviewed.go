@@ -38,6 +38,7 @@ func (k keeper) keepReviewedDisks(in planning.Input, fresh *wire.Plan, refused e
 		if byIdentity || old.hasTalosOn(d.ID()) {
 			d.Contents = was.Contents
 			d.Arrays = was.Arrays
+			d.Groups = was.Groups
 			d.Seeds = was.Seeds
 			inventory.Disks[i] = d
 		}

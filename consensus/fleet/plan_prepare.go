@@ -289,29 +289,6 @@ func (s *State) servedPrefixLength(addr netip.Addr) (length int) {
 	return length
 }
 
-// planInstaller also refuses a plan whose profile the machine cannot boot, or whose templates lack a value.
-func (k keeper) planInstaller(in planning.Input) (wire.Plan, error) {
-	if static, isWanted := planner.WithRecordedAddress(in); isWanted {
-		plan, err := k.planInstaller(static)
-		if err == nil {
-			return plan, nil
-		}
-	}
-	s, p := k.before, k.before.Profile(in.Settings.Profile)
-	m := k.machineOf(in)
-	if m.BootsByVirtualMedia() || in.Advice.Relayed {
-		return wire.Plan{}, refuse(Conflict, "profile %s requires a network boot, but machine %s is set to boot in another way; install an image instead", p.Name, m.Name)
-	}
-	if err := p.fits(m, s); err != nil {
-		return wire.Plan{}, err
-	}
-	plan, err := k.makeOrKeep(in)
-	if err != nil {
-		return plan, err
-	}
-	return plan, s.checkValues(p, m, sampleValues().WithPlan(&plan), s.WithPaths(m, plan.Disks()))
-}
-
 // machineOf returns a copy of the input's machine with its latest report, which may not be in the state yet.
 func (k keeper) machineOf(in planning.Input) *Machine {
 	reported := in.Machine

@@ -52,7 +52,10 @@ type Profile struct {
 	// Erases says that it may write to a disk, so booting it needs an approved plan.
 	Erases bool `json:"erases"`
 
-	// Digest covers all of the above except Text. Approvals are bound to it.
+	// Arch is the architecture (GOARCH) in the header of its Program, or empty if that does not tell.
+	Arch string `json:"arch,omitempty"`
+
+	// Digest covers all of the above except Text, and Arch, which follows from the rest. Approvals are bound to it.
 	Digest    string    `json:"digest"`
 	By        string    `json:"by,omitempty"`
 	CreatedAt time.Time `json:"created_at,omitzero"`
@@ -102,6 +105,7 @@ func builtins() []*Profile {
 // sum computes the profile's Digest.
 func (p Profile) sum() string {
 	p.Digest, p.Text, p.By, p.CreatedAt = "", "", "", time.Time{}
+	p.Arch = ""
 	sum := sha256.Sum256([]byte(plain.JSON(p)))
 	return hex.EncodeToString(sum[:])
 }

@@ -2,8 +2,11 @@ package fleet
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/answers"
 )
@@ -49,7 +52,25 @@ func CheckFormats(p *Profile) error {
 // WithPlan returns the values for a task, which come from its plan and not from the machine's record. No rule calls it.
 func (v Values) WithPlan(plan *wire.Plan) Values {
 	v.plan, v.keys = plan, answers.Keys
+	v.disk = diskValue
 	return v
+}
+
+// diskValue goes by the machine's last report, because a plan knows a disk that has a serial number by that alone.
+func diskValue(variable string, m *Machine, id wire.DiskID) (string, error) {
+	at := slices.IndexFunc(m.Inventory.Disks, func(d wire.Disk) bool { return d.ID() == id })
+	if at < 0 {
+		return "", fmt.Errorf("the machine no longer has disk %s", id)
+	}
+	name, err := answers.NameOfDisk(m.Inventory.Disks[at], m.Inventory.Disks)
+	if err != nil {
+		return "", err
+	}
+	value := map[string]string{"disk": name.Link, "disk_key": name.Key, "disk_id": name.Value}[variable]
+	if !plain.IsWord(value) {
+		return "", fmt.Errorf("its %s is %.80q, but only letters, digits and . : _ / - are allowed in a script", variable, value)
+	}
+	return value, nil
 }
 
 func (v Values) installValue(name string) (string, error) {

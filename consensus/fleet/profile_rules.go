@@ -23,6 +23,9 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 		}
 		p = p.withoutSigners()
 	}
+	if s.level < LevelEvidence {
+		p.Arch = ""
+	}
 	if err := p.check(s.level); err != nil {
 		return nil, err
 	}
@@ -102,6 +105,8 @@ func (p *Profile) fits(m *Machine, s *State) error {
 		return nil // it has the agent's kernel
 	case p.BuiltIn() && arch != "" && arch != "amd64":
 		return refuse(Conflict, "machine %s has an %s CPU, but profile %s supports only amd64", m.Name, arch, p.Name)
+	case p.isForAnotherCPU(m):
+		return refuse(Conflict, "machine %s has an %s CPU, but profile %s is for %s; add a profile from the %[2]s installer or kernel", m.Name, arch, p.Name, p.Arch)
 	case f.SecureBoot && s.level >= LevelRacks:
 		return p.startsSigned(m, s.Loader(arch) != nil)
 	case f.SecureBoot:

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // A task whose settings name a profile is carried out by that profile's installer, and not by the agent:
@@ -73,6 +74,21 @@ func (t *Task) LeavesForInstaller() bool {
 	return n != nil && n.Ready(time.Time{})
 }
 
+// InstallerReports says whether the OS of a task's installer will report its first boot.
+func (s *State) InstallerReports(t *Task) bool {
+	p := s.profiles[t.Spec.Profile]
+	return p != nil && p.Reports() && !s.planSays(t.Plan, planning.InstallerDoesNotReport)
+}
+
+// planSays reports whether a plan, which may be nil, has a finding. Only the planner knows which answer files an
+// installer reads, so from LevelEvidence on the rules take its word for what those files leave out.
+func (s *State) planSays(plan *wire.Plan, kind string) bool {
+	if plan == nil || s.level < LevelEvidence {
+		return false
+	}
+	return slices.ContainsFunc(plan.Findings, func(f wire.Finding) bool { return f.Kind == kind })
+}
+
 // startInstaller is TakeBoot for a task. Its plan cannot have changed since the check: a report, an edit of the record
 // and protecting the machine all withdraw the approval, and its profile cannot be replaced.
 func (b TakeBoot) startInstaller(s *State, old *Machine, c Command) (*Machine, error) {
@@ -103,7 +119,7 @@ func (b TakeBoot) startInstaller(s *State, old *Machine, c Command) (*Machine, e
 	t.Status, t.StartedAt, t.Faults = wire.StatusInstalling, c.At, old.Faults()
 	t.StartTimes, m.StartTimes = m.StartTimes, nil
 	t.log(c.At, "the installer of profile "+p.Name+" was started, and may erase "+disksText(t.Plan))
-	if !p.Reports() {
+	if !s.InstallerReports(t) {
 		t.Status, t.FinishedAt, t.Silent = wire.StatusCompleted, c.At, true
 		t.log(c.At, "the profile does not report, so the task ends here")
 		s.renameFor(t, m, c.At)
@@ -127,6 +143,9 @@ func (s *State) completeInstaller(old *Task, b ReportUp, c Command) (*Task, erro
 	m.WrittenBy, m.KeptSpec = "", nil
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest, Profile: t.Spec.Profile,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: c.At, User: "root"}
+	if s.planSays(t.Plan, planning.InstallerChoosesDisk) {
+		m.Installed.Disk = wire.DiskID{}
+	}
 	s.renameFor(t, &m, c.At)
 	s.putTask(t, EventStatus)
 	s.putMachine(&m, EventMachine)
@@ -181,6 +200,9 @@ func (m *Machine) lacksOSAfterInstaller(t *Task) bool {
 func (m *Machine) UnreadInstallerDisks(p *wire.Plan) (ids []wire.DiskID) {
 	if m.Installed == nil || m.Installed.Profile == "" || hasReportedSinceInstall(m) {
 		return nil
+	}
+	if !m.Installed.Disk.Known() { // the installer chose its own disk, which may be any
+		return diskIDsOf(p.Disks())
 	}
 	return slices.DeleteFunc(diskIDsOf(p.Disks()), func(id wire.DiskID) bool { return !slices.Contains(m.InstallerDisks, id) })
 }

@@ -249,7 +249,8 @@ func TestAProfileWithoutAReportEndsAtTheHandover(t *testing.T) {
 func TestAReinstallAfterAnInstallerTakesOnlyItsChosenDiskForTheOS(t *testing.T) {
 	t.Parallel()
 	unbound := strings.ReplaceAll(boundKickstart, "ignoredisk --only-use={{disk}}", "clearpart --all")
-	for answers, disks := range map[string]int{boundKickstart: 1, unbound: 2} {
+	namesDisk := unbound + "part / --ondisk={{disk}}\n"
+	for answers, disks := range map[string]int{boundKickstart: 1, unbound: 2, namesDisk: 2} {
 		r := newInstallerRig(t, answers)
 		r.handOver(installerTask("t0"))
 		r.must(ReportUp{PhoneToken: "token-t0"}, ask("rescue"), TakeBoot{MAC: mac1, ID: "b1"})
@@ -265,9 +266,11 @@ func TestAReinstallAfterAnInstallerTakesOnlyItsChosenDiskForTheOS(t *testing.T) 
 			t.Errorf("without any contents, got %v, want a refusal that names the flag", err)
 		}
 		r.must(b)
-		if got := r.machine("m1").ForPlanner().ProfileDisks; len(got) != 1 || got[0] != sda().ID() {
-			t.Errorf("got OS disks %v, want only %v", got, sda().ID())
+		want := []wire.DiskID{sda().ID()}
+		if answers == unbound { // the installer has chosen one
+			want = nil
 		}
+		wantSame(t, "OS disks", r.machine("m1").ForPlanner().ProfileDisks, want)
 		r.must(report("boot-2", withDebian(sda()), dataDisk()))
 		r.wantStatus("t1", wire.StatusApproved)
 		r.must(r.takeInstaller("t1"))

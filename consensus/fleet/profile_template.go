@@ -163,6 +163,8 @@ type Values struct {
 	plan *wire.Plan
 	// keys writes the plan's SSH keys in a format.
 	keys func(format string, keys []string) (string, error)
+	// disk returns a variable about one of the machine's disks. It is set together with plan.
+	disk func(variable string, m *Machine, id wire.DiskID) (string, error)
 }
 
 // Expand fills in a template of the profile for a machine that is booted with it. The
@@ -203,7 +205,10 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 		if name == "disk_bytes" {
 			return fmt.Sprint(disk.SizeBytes), nil
 		}
-		path, err := planning.DiskPath(disk)
+		if v.plan != nil {
+			return v.disk(name, m, disk.DiskID)
+		}
+		path, err := planning.DiskPath(disk) // for a boot that a release before LevelHistory has approved
 		if err != nil {
 			return "", err
 		}
@@ -342,5 +347,5 @@ func (s *State) WithPaths(m *Machine, disks []wire.PlanDisk) []wire.PlanDisk {
 	return placed
 }
 
-// Reports says whether its templates have the installed system report.
+// Reports says whether its templates have the installed system report. Call it on the result of AsRead.
 func (p *Profile) Reports() bool { return p.names("up") }

@@ -309,6 +309,7 @@ func withContents(inv *wire.Inventory, disk wire.DiskID, c wire.Contents) *wire.
 		if out.Disks[i].ID() == disk {
 			out.Disks[i].Contents, out.Disks[i].Seeds, out.Disks[i].Arrays, out.Disks[i].UUIDs = c, nil, nil, nil
 			out.Disks[i].RevokedBootloaders, out.Disks[i].Residue = nil, ""
+			out.Disks[i].Groups = nil
 		}
 	}
 	return &out

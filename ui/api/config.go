@@ -55,6 +55,8 @@ type Images interface {
 	// SignedBy returns the signers of a stored EFI program. It is empty if the file is unsigned, missing,
 	// not an EFI program or, when arch (GOARCH) is given, for another architecture.
 	SignedBy(ctx context.Context, digest string, size uint64, arch string) []string
+	// ArchOf returns the architecture (GOARCH) of a stored kernel or EFI program, or "" if it cannot be told.
+	ArchOf(ctx context.Context, file fleet.ProfileFile) string
 	// Fetch imports what a URL gives.
 	Fetch(ctx context.Context, url string, opts ImportOptions) (ImportedImage, error)
 	// Delete forgets a manifest and the chunks no other uses.

@@ -16,12 +16,19 @@ import (
 // outdated says how a machine's OS lags behind its image and its preset. It names settings without their values,
 // which could be mistaken for those that are installed.
 func (s *Server) outdated(m *fleet.Machine, brief bool) (o types.Outdated) {
-	if m.Installed == nil {
+	profile, _ := installedProfile(m)
+	if m.Installed == nil && profile == "" {
 		return o
 	}
 	var drift types.SiteDrift
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		o.OldImage = outdatedCopy(st, m.Installed.Image)
+		if runsOlderProfile(m, st.Profile(profile)) {
+			o.OldImage = "profile " + profile + " has changed since the install; reinstall to use its current files"
+		}
+		if m.Installed == nil {
+			return
+		}
+		o.OldImage = cmp.Or(o.OldImage, outdatedCopy(st, m.Installed.Image))
 		if runsOlderBuild(m, st.Image(m.Installed.Image)) {
 			o.OldImage = "image " + m.Installed.Image + " has a newer build; reinstall to use it"
 		}
@@ -50,6 +57,23 @@ func runsOlderBuild(m *fleet.Machine, img *fleet.Image) bool {
 	return m.Installed != nil && img != nil && img.Name == m.Installed.Image && img.Digest != m.Installed.Digest
 }
 
+// installedProfile returns the profile that installed the machine's OS, and its digest at that time. They may be empty.
+func installedProfile(m *fleet.Machine) (name, digest string) {
+	switch {
+	case m.Installed != nil:
+		return m.Installed.Profile, m.Installed.Digest
+	case m.LastBoot != nil && m.LastBoot.Erases: // its OS does not report
+		return m.LastBoot.Profile, m.LastBoot.Digest
+	}
+	return "", ""
+}
+
+// runsOlderProfile is runsOlderBuild for a profile, whose files, arguments or answer files may have changed.
+func runsOlderProfile(m *fleet.Machine, p *fleet.Profile) bool {
+	name, digest := installedProfile(m)
+	return p != nil && p.Name == name && p.Digest != digest
+}
+
 // driftAdvice recommends --preset only if that loses nothing that was given on purpose.
 func driftAdvice(drift types.SiteDrift) string {
 	if len(drift.Overrides) == 0 {
@@ -75,6 +99,10 @@ func settingsNotices(st *fleet.State, m *fleet.Machine, sp fleet.Spec, presetIsN
 		if runsOlderBuild(m, st.Image(sp.Image)) {
 			text := "this reinstall uses a newer build of image " + sp.Image + " than the installed one"
 			notices = append(notices, view.Notices(types.NoticeRoutine, "Image has a newer build", text)...)
+		}
+		if runsOlderProfile(m, st.Profile(sp.Profile)) {
+			text := "this reinstall uses a newer version of profile " + sp.Profile + " than the last install"
+			notices = append(notices, view.Notices(types.NoticeRoutine, "Profile has changed", text)...)
 		}
 	}
 	if m != nil && !sp.OnlyErases() {

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
-	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -135,21 +133,25 @@ func (s *Server) presetWarnings(set fleet.Settings) ([]firstBootWarning, error) 
 		return nil, err
 	}
 	warnings, err := checkFirstBoot(fleet.SpecOf(set), s.systemOf(fleet.SpecOf(set))).on(nil, "")
-	warnings = append(warnings, s.mirrorWarnings(set)...)
+	warnings = append(warnings, s.refusalWarnings(set)...)
 	// An install may bring keys of its own.
 	return slices.DeleteFunc(warnings, func(w firstBootWarning) bool { return w.text == noLogin }), err
 }
 
-// mirrorWarnings does not refuse, because the image can still be replaced by a prepared one.
-func (s *Server) mirrorWarnings(set fleet.Settings) []firstBootWarning {
-	if !set.Mirror || set.Image == "" {
-		return nil
-	}
-	meant := s.imagesMeant(set.Image)
-	if len(meant) != 1 {
-		return nil
-	}
-	err := planner.Check(planning.Input{Settings: fleet.Settings{Mirror: true}, Image: meant[0].ForPlanner()})
+// refusalWarnings says what would stop every install with the settings. That is no reason to refuse them, because
+// the image or the profile can still be replaced.
+func (s *Server) refusalWarnings(set fleet.Settings) []firstBootWarning {
+	var err error
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		switch {
+		case set.Profile != "":
+			err = cmp.Or(st.CheckInstaller(set.Profile), st.CheckSettings(set, nil))
+		case set.Image != "":
+			if meant := imagesMeantIn(st, set.Image); len(meant) == 1 {
+				err = st.CheckSettings(set, meant[0])
+			}
+		}
+	})
 	if err == nil {
 		return nil
 	}

@@ -76,7 +76,9 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 func profileView(p *fleet.Profile, whole bool) types.Profile {
 	v := types.Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
 		BIOS: p.BIOS, UEFI: p.UEFI, Files: p.Files, Digest: p.Digest, By: p.By, CreatedAt: p.CreatedAt}
-	v.Version, v.Reports = fleet.VersionOf(p), p.Erases && p.Reports()
+	v.Version = fleet.VersionOf(p)
+	v.Arch = p.Arch
+	v.Reports = p.Erases && p.AsRead(nil).Reports()
 	if whole {
 		v.Args, v.Script, v.Answers = p.Args, p.Script, p.Answers
 		return v
@@ -110,11 +112,26 @@ func (s *Server) listProfiles(context.Context, *nothing) (*struct{ Body types.Pr
 
 func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, error) {
 	var p *fleet.Profile
-	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Profile(in.Name) })
+	var presets []string
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		p = st.Profile(in.Name)
+		presets = presetsWithProfile(st, in.Name)
+	})
 	if p == nil {
 		return nil, types.NewProblem(http.StatusNotFound, "boot profile "+clip(in.Name)+" not found")
 	}
-	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
+	v := profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))
+	v.Presets = presets
+	return &profileOut{v}, nil
+}
+
+func presetsWithProfile(st *fleet.State, profile string) (names []string) {
+	for _, preset := range st.Presets() {
+		if preset.Profile == profile {
+			names = append(names, preset.Name)
+		}
+	}
+	return names
 }
 
 func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileRequest }) (*profileOut, error) {
@@ -141,6 +158,9 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	}
 	for i := range p.Files {
 		signers(&p.Files[i], p.Kind == fleet.ProfileLoader, p.LoaderArch())
+	}
+	if program := p.Program(); program != nil {
+		p.Arch = s.cfg.Images.ArchOf(ctx, *program)
 	}
 	var before []fleet.ProfileFile
 	command := fleet.PutProfile{Profile: p}

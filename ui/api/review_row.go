@@ -45,7 +45,7 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
 	v.Image, v.Profile = t.Spec.ImageName(), t.Spec.Profile
 	if p := st.Profile(v.Profile); p != nil {
-		v.NoReport = !p.Reports()
+		v.NoReport = !p.AsRead(nil).Reports() || !st.InstallerReports(t)
 	}
 	if row.replaces != nil {
 		v.Replaces = row.replaces.ID

@@ -24,6 +24,9 @@ func drifted(st *fleet.State) []types.SiteDrift {
 			drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
 			drift.Command += " --prepare"
 		}
+		if preset := st.Preset(drift.Preset); preset != nil && runsOlderProfile(m, st.Profile(preset.Profile)) {
+			drift.Fields = append(drift.Fields, site.Difference{Field: "profile", From: preset.Profile, To: "(different version)"})
+		}
 		if len(drift.Fields) > 0 {
 			all = append(all, drift)
 		}

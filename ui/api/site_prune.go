@@ -125,10 +125,8 @@ func (p *sitePlan) useOfImage(name string) string {
 
 func (p *sitePlan) useOfProfile(name string) string {
 	st := p.trial.state
-	for _, preset := range st.Presets() {
-		if preset.Profile == name {
-			return "preset " + preset.Name + " uses this profile"
-		}
+	if presets := presetsWithProfile(st, name); len(presets) > 0 {
+		return "preset " + presets[0] + " uses this profile"
 	}
 	users := p.machinesThat(func(m *fleet.Machine) bool {
 		return st.ReinstallSettings(m).Profile == name

@@ -206,7 +206,7 @@ func recordData(t *testing.T, out, version string) {
 		fleet.PutProfile{Profile: fleet.Profile{Name: "d-i", Kind: fleet.ProfileKernel, Text: "an installer", Erases: true, Kernel: file("linux"),
 			Initrds: []fleet.ProfileFile{*file("initrd")}, Args: "url={{answers}}preseed", Answers: []fleet.AnswerFile{{Name: "preseed", Text: "{{disk}}"}}}},
 		fleet.PutProfile{Profile: fleet.Profile{Name: "menu", Kind: fleet.ProfileScript, Script: "#!ipxe\nchain {{file:x}}\n", Files: []fleet.ProfileFile{*file("x")}}},
-		fleet.PutProfile{Profile: fleet.Profile{Name: "tool", Kind: fleet.ProfileProgram, BIOS: file("x.0"), UEFI: file("x.efi")}})
+		fleet.PutProfile{Profile: fleet.Profile{Name: "tool", Kind: fleet.ProfileProgram, BIOS: file("x.0"), UEFI: file("x.efi"), Arch: "amd64"}})
 
 	// Machines and tasks in every condition.
 	report := func(i int, boot string) fleet.ReportMachine {
@@ -224,6 +224,7 @@ func recordData(t *testing.T, out, version string) {
 		}
 		inv.Disks[4].Contents, inv.Disks[4].Seeds = wire.Contents{Signatures: []string{"vfat"}}, []int{0}
 		inv.Disks[4].Residue = wire.ResidueUnknown
+		inv.Disks[4].Groups = []wire.Group{filled[wire.Group]()}
 		inv.Disks[3].Erasing = &wire.EraseOffer{Device: inv.Detached[0].Device, Commands: []wire.EraseCommand{wire.CommandSanitizeBlock}}
 		inv.Unusable, inv.BMC.IP = []string{"ST4000 Z1"}, fmt.Sprint("198.51.100.", i)
 		inv.NICs = append(inv.NICs, wire.NIC{Name: "eth1", MAC: fmt.Sprintf("52:54:00:00:01:%02d", i), Link: true})

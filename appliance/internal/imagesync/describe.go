@@ -16,11 +16,12 @@ import (
 // describeAgain is how often the node looks for images that lack facts.
 const describeAgain = 10 * time.Second
 
-// DescribeImages inspects images that older versions imported, once the cluster can store more facts
-// than they found and the whole image is on this node.
+// DescribeImages inspects images and profiles that older versions imported, once the cluster can store more facts
+// than they found and the whole file is on this node.
 func DescribeImages(ctx context.Context, cluster *consensus.Node, store *images.Store, log *slog.Logger) error {
 	// By digest. The facts may have to wait for an approved install; nil stands for an image that is damaged.
 	found := map[string]*fleet.DescribeImage{}
+	archs := map[string]string{} // of the profiles' kernels, by digest
 	for {
 		held := store.Holdings()
 		for _, img := range undescribed(cluster) {
@@ -43,6 +44,7 @@ func DescribeImages(ctx context.Context, cluster *consensus.Node, store *images.
 				log.Warn("failed to save image inspection results; will retry", "image", img.Name, "err", err)
 			}
 		}
+		describeProfiles(ctx, cluster, store, held, archs, log)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -48,7 +48,19 @@ func ProfileCommand(node *cli.Node) *cobra.Command {
 		})}
 	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a boot profile, unless a machine is waiting to boot it", Args: cli.Exactly(1, "a boot profile name"),
 		Example: "  lpmos profile remove ubuntu",
-		RunE:    node.Act("removed", (*client.Client).DeleteProfile)}
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Profile(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if err := c.DeleteProfile(cmd.Context(), p.Name); err != nil {
+				return err
+			}
+			for _, preset := range p.Presets {
+				cli.Row(cmd.ErrOrStderr(), "WARNING: preset "+preset+" uses this profile; to choose another, run lpmos preset set "+preset+" --profile NAME")
+			}
+			return node.Done(cmd.OutOrStdout(), "removed", p.Name)
+		})}
 	cmd.AddCommand(list, show, profileAdd(node), remove)
 	return cmd
 }
@@ -58,6 +70,8 @@ func showProfile(w io.Writer, p types.Profile) {
 	cli.Row(w, "kind", p.Kind)
 	cli.Row(w, "description", p.Text)
 	cli.Row(w, "erases", cli.YesOrNo(p.Erases))
+	cli.OptionalRows(w, "architecture", p.Arch)
+	cli.OptionalRows(w, "presets", strings.Join(p.Presets, ", "))
 	cli.Row(w, "digest", p.Digest)
 	file := func(what string, f *fleet.ProfileFile) {
 		if f != nil {
@@ -242,10 +256,11 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 		}
 	}
 	w.Answers = withOwn(f.builtIn.files, own)
-	if err := f.check(w); err != nil { // before gigabytes are sent
-		return types.Profile{}, err
+	draft := f.draft(w)
+	if err := fleet.CheckProfile(draft); err != nil { // before gigabytes are sent
+		return types.Profile{}, &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "see lpmos profile add --help for the available options and template variables"}
 	}
-	warnings, failures := f.review(cmd.Flags(), w, own)
+	warnings, failures := f.review(cmd.Flags(), &draft, own)
 	for _, warning := range warnings {
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: "+warning)
 	}
@@ -259,8 +274,8 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	return c.PutProfile(cmd.Context(), w)
 }
 
-// check validates the profile with placeholders for its files.
-func (f *profileFiles) check(w types.ProfileRequest) error {
+// draft returns the profile with placeholders for its files.
+func (f *profileFiles) draft(w types.ProfileRequest) fleet.Profile {
 	file := func(path string) *fleet.ProfileFile {
 		if path == "" {
 			return nil
@@ -275,10 +290,7 @@ func (f *profileFiles) check(w types.ProfileRequest) error {
 	for _, path := range f.files {
 		p.Files = append(p.Files, *file(path))
 	}
-	if err := fleet.CheckProfile(p); err != nil {
-		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "see lpmos profile add --help for the available options and template variables"}
-	}
-	return nil
+	return p
 }
 
 // keys reads the SSH public keys.

@@ -4,45 +4,18 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
 )
 
-// answerURL matches the URL of an answer file. The name is empty for their directory, and ends in a brace if a
-// variable completes it.
-var answerURL = regexp.MustCompile(`\{\{\s*answers\s*\}\}/?([\w.-]*\{?)`)
-
-func indexOfAnswer(answers []fleet.AnswerFile, name string) int {
-	return slices.IndexFunc(answers, func(a fleet.AnswerFile) bool { return a.Name == name })
-}
-
-// withoutComments drops the lines that answer files and iPXE scripts ignore.
-func withoutComments(text string) string {
-	var kept strings.Builder
-	for line := range strings.Lines(text) {
-		line = strings.TrimLeft(line, " \t")
-		if !strings.HasPrefix(line, "#") || strings.HasPrefix(line, "#include") {
-			kept.WriteString(line)
-		}
-	}
-	return kept.String()
-}
-
-// requests reports whether a template has the URL of the answer file, or a URL that may lead to it.
-func requests(text, name string) bool {
-	for _, match := range answerURL.FindAllStringSubmatch(withoutComments(text), -1) {
-		start, isComputed := strings.CutSuffix(match[1], "{")
-		if start == "" || start == name || (isComputed && strings.HasPrefix(name, start)) {
-			return true
-		}
-	}
-	return false
+func indexOfAnswer(files []fleet.AnswerFile, name string) int {
+	return slices.IndexFunc(files, func(a fleet.AnswerFile) bool { return a.Name == name })
 }
 
 // mentions reports whether a template has the file's name as a word, as a relative include has.
 func mentions(text, name string) bool {
-	return regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(name) + `($|[^\w.-])`).MatchString(withoutComments(text))
+	return regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(name) + `($|[^\w.-])`).MatchString(answers.WithoutCommentLines(text))
 }
 
 // mainAnswer returns the index of the user's file that has to be served under the name that the installer requests,
@@ -51,13 +24,15 @@ func mainAnswer(name string, built, own []fleet.AnswerFile, args string) int {
 	if name == "" || indexOfAnswer(own, name) >= 0 {
 		return -1
 	}
-	if len(own) > 1 && answerURL.MatchString(args) && !requests(args, name) {
+	hasURL := len(answers.URLs(args)) > 0
+	requested := answers.Boot{Start: args}.Read([]answers.File{{Name: name}})
+	if len(own) > 1 && hasURL && len(requested) == 0 {
 		return -1 // --args chooses the file
 	}
 	best := -1
 	for i, a := range own {
 		includes := func(other fleet.AnswerFile) bool { return other.Name != a.Name && mentions(other.Text, a.Name) }
-		isInArgs := answerURL.MatchString(args) && mentions(args, a.Name)
+		isInArgs := hasURL && mentions(args, a.Name)
 		if indexOfAnswer(built, a.Name) >= 0 || isInArgs || slices.ContainsFunc(own, includes) {
 			continue
 		}
@@ -84,22 +59,4 @@ func withOwn(built, own []fleet.AnswerFile) []fleet.AnswerFile {
 		}
 	}
 	return all
-}
-
-// usedAnswers returns the answer files that the installer reads first, and all that those lead to.
-func usedAnswers(all []fleet.AnswerFile, readsFirst func(name string) bool) (used []fleet.AnswerFile) {
-	for _, a := range all {
-		if readsFirst(a.Name) {
-			used = append(used, a)
-		}
-	}
-	for next := 0; next < len(used); next++ {
-		text := used[next].Text
-		for _, a := range all {
-			if indexOfAnswer(used, a.Name) < 0 && (requests(text, a.Name) || mentions(text, a.Name)) {
-				used = append(used, a)
-			}
-		}
-	}
-	return used
 }

@@ -1,6 +1,7 @@
 package imagecmd
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,9 +10,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
 	"github.com/lpmos/lpmos/images/installer"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // profile add refuses an installer that is known to fail. An option that seems to have no effect only gets a warning,
@@ -30,7 +32,7 @@ type builtInInstaller struct {
 type profileReview struct {
 	*profileFiles
 	flags    *pflag.FlagSet
-	request  types.ProfileRequest
+	request  *fleet.Profile
 	own      []fleet.AnswerFile
 	used     []fleet.AnswerFile
 	text     string // all templates that are in use, without comments
@@ -38,14 +40,14 @@ type profileReview struct {
 	failures []string
 }
 
-func (f *profileFiles) review(flags *pflag.FlagSet, w types.ProfileRequest, own []fleet.AnswerFile) (warnings, failures []string) {
+func (f *profileFiles) review(flags *pflag.FlagSet, w *fleet.Profile, own []fleet.AnswerFile) (warnings, failures []string) {
 	r := &profileReview{profileFiles: f, flags: flags, request: w, own: own}
-	r.used = usedAnswers(w.Answers, r.readsFirst)
+	r.used = w.AsRead(nil).Answers
 	r.text = w.Args + "\n" + w.Script
 	for _, a := range r.used {
 		r.text += "\n" + a.Text
 	}
-	r.text = withoutComments(r.text)
+	r.text = answers.WithoutCommentLines(r.text)
 	r.checkFlagValues()
 	r.checkInstallerFlags()
 	r.checkBootFlags()
@@ -64,22 +66,6 @@ func (r *profileReview) warn(format string, args ...any) {
 	if !slices.Contains(r.warnings, text) {
 		r.warnings = append(r.warnings, text)
 	}
-}
-
-// readsFirst reports whether the booted program reads the answer file without another answer file leading to it.
-func (r *profileReview) readsFirst(name string) bool {
-	start := r.request.Args + "\n" + r.request.Script
-	isBuiltIn := indexOfAnswer(r.builtIn.files, name) >= 0
-	isISO := func(path string) bool { return strings.HasSuffix(path, ".iso") }
-	switch {
-	case r.builtIn.InMemory != "":
-		return isBuiltIn
-	case slices.ContainsFunc(r.initrds, isISO): // the node adds all answer files to it
-		return true
-	case r.builtIn.Main != "":
-		return requests(start, name) && (isBuiltIn || mentions(start, name) || r.flags.Changed("args"))
-	}
-	return requests(start, name)
 }
 
 func (r *profileReview) checkFlagValues() {
@@ -147,9 +133,6 @@ func (r *profileReview) checkBootFlags() {
 }
 
 func (r *profileReview) checkFiles() {
-	if *r.request.Erases && len(r.own) > 0 && len(r.used) == 0 { // a review would promise the disk and keys that they name
-		r.fail("the installer would get no answer file; give it the URL {{answers}}%s in --args or the script", r.own[0].Name)
-	}
 	for i, a := range r.own {
 		switch {
 		case indexOfAnswer(r.own[i+1:], a.Name) >= 0:
@@ -176,13 +159,12 @@ var (
 )
 
 func (r *profileReview) checkTemplates() {
-	for _, match := range answerURL.FindAllStringSubmatch(r.text, -1) {
-		name := match[1]
-		if name != "" && !strings.HasSuffix(name, "{") && indexOfAnswer(r.request.Answers, name) < 0 {
+	for _, name := range answers.URLs(r.text) {
+		if name != "" && !strings.Contains(name, "{") && indexOfAnswer(r.request.Answers, name) < 0 {
 			r.warn("a template refers to {{answers}}%.64s, but the profile has no such file; add it with --answer", name)
 		}
 	}
-	if *r.request.Erases && len(r.own) > 0 && !upVariable.MatchString(r.text) {
+	if r.request.Erases && len(r.own) > 0 && !upVariable.MatchString(r.text) {
 		r.warn("no answer file uses {{up}}, so LPMOS cannot detect when the install finishes; " +
 			"configure the new OS to run: curl -X POST {{up}}")
 	}
@@ -192,13 +174,26 @@ func (r *profileReview) checkTemplates() {
 	}
 }
 
+// sampleValue stands for a variable. Keys and network settings are YAML themselves, so they need their real form.
+func sampleValue(braces string) string {
+	kind, format, _ := strings.Cut(strings.Trim(braces, "{ }"), ":")
+	var text string
+	switch kind { // the node refuses an unknown format
+	case "keys":
+		text, _ = answers.Keys(format, []string{"ssh-ed25519 AAAA"})
+	case "network":
+		text, _ = answers.Network(format, wire.Link{DHCP: true, MAC: "52:54:00:00:00:01"}, "x")
+	}
+	return cmp.Or(text, "x")
+}
+
 // checkAutoinstall finds a file that Ubuntu's installer would ignore.
 func (r *profileReview) checkAutoinstall() {
 	i := indexOfAnswer(r.own, "user-data")
 	if i < 0 || !slices.Contains(strings.Fields(r.request.Args), "autoinstall") {
 		return
 	}
-	text := anyVariable.ReplaceAllString(r.own[i].Text, "x")
+	text := anyVariable.ReplaceAllStringFunc(r.own[i].Text, sampleValue)
 	start := strings.ToLower(strings.TrimSpace(text))
 	for _, header := range []string{"#include", "## template:", "#cloud-config-archive", "content-type:", "mime-version:"} {
 		if strings.HasPrefix(start, header) {

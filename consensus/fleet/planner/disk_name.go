@@ -20,14 +20,13 @@ func isNamed(d wire.Disk, want string) bool {
 		return true
 	}
 	if path, ok := strings.CutPrefix(want, "/dev/disk/by-path/"); ok {
-		return d.Path != "" && path == d.Path
+		return d.Path != "" && (path == d.Path || path == d.Path+".0") // udev has two links for an ATA disk
 	}
 	id, ok := strings.CutPrefix(want, "/dev/disk/by-id/")
 	if !ok {
 		return false
 	}
-	p := planning.PlanDisk(d)
-	if path, err := planning.DiskPath(&p); err == nil && path == want {
+	if udevName(d) == want {
 		return true
 	}
 	// ata-MODEL_SERIAL, nvme-MODEL_SERIAL, scsi-SVENDOR_MODEL_SERIAL (60-persistent-storage.rules)

@@ -72,6 +72,24 @@ func (p installer) linkFor(f *settings.NetworkForm, m *planning.Machine) (wire.L
 	return link, nil
 }
 
+// checkLinkOfAnyMachine is linkFor without a machine.
+func (p installer) checkLinkOfAnyMachine(f *settings.NetworkForm) error {
+	if f == nil {
+		return nil
+	}
+	sample := &planning.Machine{Address: "192.0.2.10/0"} // every gateway is in that subnet
+	if f.Static && p.needsStatic() {                     // it needs these too, and a real record may have them
+		sample.Gateway = "192.0.2.1"
+		sample.DNS = []string{"192.0.2.1"}
+	}
+	links, _ := addressingOf(f, sample)
+	if links == nil {
+		return nil // it depends on the machine, as an address in a label does
+	}
+	_, err := p.linkFor(f, sample)
+	return err
+}
+
 func (p installer) refusePart(part, variable string, m *planning.Machine) error {
 	setting, fix := describePart(part, m)
 	return p.cannotCarry("network", setting, variable, fix)

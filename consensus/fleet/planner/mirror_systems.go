@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/answers"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -97,13 +98,8 @@ func stableDevice(m *planning.Machine, id wire.DiskID) (string, error) {
 
 // udevName is empty for a disk that has no stable name.
 func udevName(d wire.Disk) string {
-	named := planning.PlanDisk(d)
-	named.Path = d.Path
-	if d.Transport == "virtio" && !strings.HasPrefix(d.Name, "vd") {
-		named.Transport = "scsi" // behind virtio-scsi, a disk gets no link virtio-SERIAL
-	}
-	name, _ := planning.DiskPath(&named)
-	return name
+	name, _ := answers.NameOfDisk(d, nil)
+	return name.Link
 }
 
 // isCoreOSPartition reports whether CoreOS finds a partition of its mirror by this label, such as root-2.

@@ -123,7 +123,7 @@ func holdsSomeSystem(d wire.Disk) bool {
 func recordedSystemDisks(m *planning.Machine) []wire.DiskID {
 	mirror := m.PlannedStorage().Mirror
 	switch {
-	case m.Installed == nil || len(m.ProfileDisks) > 0:
+	case m.Installed == nil || len(m.ProfileDisks) > 0 || !m.Installed.Disk.Known():
 		return m.ProfileDisks
 	case mirror == nil:
 		return []wire.DiskID{m.Installed.Disk}

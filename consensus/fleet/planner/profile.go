@@ -2,6 +2,7 @@ package planner
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -17,39 +18,77 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 	if err := addDisks(&plan, m, spec, img, profile); err != nil {
 		return wire.Plan{}, withDriverHint(err, m)
 	}
-	bound := bindingOf(profile)
-	if bound.unbound != nil {
-		addEndangered(&plan, m, func(wire.Disk) bool { return true })
-		plan.Untouched = []wire.PlanDisk{} // what is left is read-only media
-		plan.Findings = slices.DeleteFunc(plan.Findings, impliesOthersStay)
-		warn(&plan, found("profile_may_erase_all", "profile", profile.Name, "because", bound.unbound))
-		return plan, nil
+	if err := addSideEffects(&plan, m, profile); err != nil {
+		return wire.Plan{}, err
 	}
-	if bound.removesArrays {
-		addArrayMembers(&plan, m, profile)
-	}
-	if bound.wipesUnrecognized {
-		wiped := addEndangered(&plan, m, isUnrecognized)
-		if len(wiped) > 0 {
-			warn(&plan, found("profile_has_zerombr", "profile", profile.Name, "disks", plain.Disks(wiped)))
-		}
-	}
-	warn(&plan, found("profile_writes", "profile", profile.Name))
 	return plan, nil
 }
 
-// addArrayMembers adds the other members of the RAID arrays on the chosen disks.
-func addArrayMembers(plan *wire.Plan, m *planning.Machine, profile *planning.Profile) {
-	chosen := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
-		return !slices.ContainsFunc(plan.Disks(), func(planned wire.PlanDisk) bool { return planned.DiskID == d.ID() })
-	})
-	members := addEndangered(plan, m, func(d wire.Disk) bool {
-		return slices.ContainsFunc(chosen, func(other wire.Disk) bool { return mayShareRAID(other, d) })
-	})
-	if len(members) > 0 {
-		plan.Findings = slices.DeleteFunc(plan.Findings, func(f wire.Finding) bool { return f.Kind == "running_half_stays" })
-		warn(plan, found("profile_removes_arrays", "profile", profile.Name, "disks", plain.Disks(members)))
+// addSideEffects adds the disks that the installer may erase besides those in the plan, which it is given. It refuses
+// an install that would stop halfway, or change a disk without erasing it.
+func addSideEffects(plan *wire.Plan, m *planning.Machine, profile *planning.Profile) error {
+	bound := bindingOf(profile)
+	if bound.unbound != nil {
+		addEndangered(plan, m, func(wire.Disk) bool { return true })
+		plan.Untouched = []wire.PlanDisk{} // what is left is read-only media
+		plan.Findings = slices.DeleteFunc(plan.Findings, impliesOthersStay)
+		warn(plan, found("profile_may_erase_all", "profile", profile.Name, "because", bound.unbound))
+		if !namesDisk(profile) && len(plan.Disks()) > 1 {
+			note(plan, found("installer_chooses_disk", "profile", profile.Name))
+		}
+		return nil
 	}
+	given := erasedBy(plan, m)
+	addSharedStorage(plan, m, given, bound.reach, profile)
+	if bound.wipesUnrecognized {
+		wiped := addEndangered(plan, m, isUnrecognized)
+		if len(wiped) > 0 {
+			warn(plan, found("profile_has_zerombr", "profile", profile.Name, "disks", plain.Disks(wiped)))
+		}
+	}
+	kept := otherDisks(distinctDisks(m.Inventory), erasedBy(plan, m))
+	if why := bound.obstacle(m, given, kept); why != nil {
+		refusal := found("installer_cannot_finish", "profile", profile.Name, "machine", m.Name, "because", why)
+		return conflict(refusal)
+	}
+	warn(plan, found("profile_writes", "profile", profile.Name))
+	return nil
+}
+
+// addSharedStorage adds the other members of the storage that the installer dismantles on its disks.
+func addSharedStorage(plan *wire.Plan, m *planning.Machine, given []wire.Disk, r reach, profile *planning.Profile) {
+	var kinds []string
+	members := addEndangered(plan, m, func(other wire.Disk) bool {
+		for _, d := range given {
+			if kind := r.cleared(d, other, m.Inventory.Disks); kind != "" {
+				kinds = append(kinds, kind)
+				return true
+			}
+		}
+		return false
+	})
+	if len(members) == 0 {
+		return
+	}
+	slices.Sort(kinds)
+	storage := strings.Join(slices.Compact(kinds), ", ")
+	plan.Findings = slices.DeleteFunc(plan.Findings, func(f wire.Finding) bool { return f.Kind == "running_half_stays" })
+	warn(plan, found("profile_removes_arrays", "profile", profile.Name, "disks", plain.Disks(members), "storage", storage))
+}
+
+// IsTrueOfInstaller reports whether a plan that was made earlier still lists every disk that its installer would
+// change, and promises no setting that the installer would not get.
+func IsTrueOfInstaller(in planning.Input, plan *wire.Plan) bool {
+	listed := plan.Disks()
+	if checkInstaller(in) != nil || len(listed) < in.Profile.Disks {
+		return false
+	}
+	again := wire.Plan{Erase: listed[0], AlsoErase: slices.Clone(listed[1:in.Profile.Disks])}
+	if addSideEffects(&again, in.Machine, in.Profile) != nil {
+		return false
+	}
+	isListed := func(d wire.Disk) bool { return planning.HasDisk(erasedBy(plan, in.Machine), d.ID()) }
+	return !slices.ContainsFunc(erasedBy(&again, in.Machine), func(d wire.Disk) bool { return !isListed(d) })
 }
 
 // impliesOthersStay reports whether a finding about the choice of a disk suggests that the other disks are safe.
@@ -65,7 +104,7 @@ func addEndangered(plan *wire.Plan, m *planning.Machine, isEndangered func(wire.
 	slices.SortStableFunc(disks, bySize) // the kernel's order may change between boots, and the plan must not
 	for _, d := range disks {
 		isSame := func(other wire.PlanDisk) bool { return other.DiskID == d.ID() }
-		if d.ReadOnly || !isEndangered(d) || slices.ContainsFunc(plan.Disks(), isSame) {
+		if d.ReadOnly || slices.ContainsFunc(plan.Disks(), isSame) || !isEndangered(d) {
 			continue
 		}
 		plan.AlsoErase = append(plan.AlsoErase, planning.PlanDisk(d))

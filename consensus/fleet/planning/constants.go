@@ -27,3 +27,11 @@ const TalosPort = 50000
 
 // MaxProfileDisks is how many disks a profile can take.
 const MaxProfileDisks = 9
+
+// The kinds of findings that the rules act on.
+const (
+	// InstallerDoesNotReport says that no answer file that the installer reads has {{up}}.
+	InstallerDoesNotReport = "installer_does_not_report"
+	// InstallerChoosesDisk says that the installer is given none of the plan's several disks.
+	InstallerChoosesDisk = "installer_chooses_disk"
+)

@@ -192,6 +192,9 @@ func (i *Images) ImportFile(_ context.Context, r io.Reader, _ api.ImportOptions)
 // SignedBy reports no signers.
 func (i *Images) SignedBy(context.Context, string, uint64, string) []string { return nil }
 
+// ArchOf implements api.Images.
+func (i *Images) ArchOf(context.Context, fleet.ProfileFile) string { return "" }
+
 // Fetch is not connected to anything.
 func (i *Images) Fetch(context.Context, string, api.ImportOptions) (api.ImportedImage, error) {
 	return api.ImportedImage{}, errors.New("image refused: the server cannot be reached")

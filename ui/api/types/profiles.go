@@ -31,6 +31,7 @@ type Profile struct {
 	Text      string              `json:"text"`
 	BuiltIn   bool                `json:"built_in" doc:"Whether the profile is built in. Built-in profiles exist on every node and cannot be removed"`
 	Erases    bool                `json:"erases"`
+	Arch      string              `json:"arch,omitempty" doc:"CPU architecture of its kernel or UEFI program, such as amd64. Omitted if unknown"`
 	Reports   bool                `json:"reports,omitempty" doc:"Whether its templates have the installed OS report its first boot"`
 	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"Kernel file. File digests grant download access, so they are only returned to operators, for a single profile"`
 	Initrds   []fleet.ProfileFile `json:"initrds,omitempty"`
@@ -43,6 +44,8 @@ type Profile struct {
 	Digest    string              `json:"digest" doc:"Digest of the profile, excluding its description"`
 	By        string              `json:"by,omitempty"`
 	CreatedAt time.Time           `json:"created_at,omitzero"`
+
+	Presets []string `json:"presets,omitempty" doc:"Names of the presets that use the profile. Only returned for a single profile"`
 
 	Version string `json:"version,omitempty" readOnly:"true" doc:"Send it in If-Match to detect a concurrent change"`
 }

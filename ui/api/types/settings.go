@@ -40,7 +40,7 @@ type InstalledWith struct {
 
 // Outdated says how a machine's OS lags behind its image and its preset.
 type Outdated struct {
-	OldImage string `json:"old_image,omitempty" doc:"Message that the installed image has been replaced by a newer build. Omitted otherwise"`
+	OldImage string `json:"old_image,omitempty" doc:"Message that the installed image has been replaced by a newer build, or that the profile that installed the OS has changed. Omitted otherwise"`
 	Drift    string `json:"drift,omitempty" doc:"Message that names the installed settings that differ from the preset. Omitted if there are none"`
 
 	DriftPreset string `json:"drift_preset,omitempty" doc:"Name of the preset that drift refers to"`

@@ -52,10 +52,12 @@ function profilesCard(view) {
 /** @param {View<API.ProfileList>} view @param {API.Profile} profile */
 function profileActions(view, { name }) {
   const whole = (/** @type {(profile: API.Profile) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
-  const remove = () => ask('settings', {
+  const remove = () => whole(({ presets = [] }) => ask('settings', {
     title: `Remove boot profile ${name}?`, button: 'Remove boot profile', danger: true,
-    says: 'The profile’s files are deleted from all nodes. Machines installed with it are not affected.', run: () => call('DELETE', pathOf(name)), done: view.reload,
-  });
+    says: 'The profile’s files are deleted from all nodes. Machines installed with it are not affected.'
+      + (presets.length > 0 ? ` These presets use it, and cannot install until you choose another profile or an image: ${presets.join(', ')}.` : ''),
+    run: () => call('DELETE', pathOf(name)), done: view.reload,
+  }));
   return h('div.actions', null,
     h('button.small', { type: 'button', aria: { label: `Details for ${name}` }, onclick: () => whole((profile) => showDetails(view.app, profile)) }, 'Details'),
     view.menu(name, [
