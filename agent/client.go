@@ -96,8 +96,8 @@ func (c *client) report(ctx context.Context) (wire.ReportResponse, error) {
 
 // approval is one long poll.
 func (c *client) approval(ctx context.Context) (resp wire.ApprovalResponse, err error) {
-	path := "/api/v1/agent/approval/" + url.PathEscape(c.cfg.MAC) + "?" + wire.ParamBMCAccounts + "=1"
-	path += fmt.Sprintf("&%s=%d", wire.ParamAgentTime, c.cfg.Trust.Now().Unix())
+	path := "/api/v1/agent/approval/" + url.PathEscape(c.cfg.MAC)
+	path += fmt.Sprintf("?%s=%d", wire.ParamAgentTime, c.cfg.Trust.Now().Unix())
 	if c.cfg.Record != nil {
 		path += "&" + wire.ParamRecordings + "=1"
 	}

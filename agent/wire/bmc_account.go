@@ -1,8 +1,5 @@
 package wire
 
-// ParamBMCAccounts, in the query of a poll, tells a node of release 0.9.0 that the agent understands VerdictBMCAccount.
-const ParamBMCAccounts = "bmc_accounts"
-
 // BMCAccount orders an agent to create an operator's account on its machine's BMC. An account with this
 // name that is there already was made by an earlier order, and is set up again.
 type BMCAccount struct {

@@ -40,7 +40,7 @@ func newAccountRig(t *testing.T) *accountRig {
 
 // pollAsNewAgent returns the answer as it is sent.
 func (r *accountRig) pollAsNewAgent(session string) string {
-	_, body := r.raw("GET", session, "/api/v1/agent/approval/"+mac+"?"+wire.ParamBMCAccounts+"=1", nil)
+	_, body := r.raw("GET", session, "/api/v1/agent/approval/"+mac, nil)
 	return body
 }
 
