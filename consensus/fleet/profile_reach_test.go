@@ -269,3 +269,18 @@ func TestAProfileForAnotherCPUIsRefused(t *testing.T) {
 		t.Errorf("got digest %s with an architecture, want %s as without one", got, digest)
 	}
 }
+
+func TestAnInstallerGetsTheNameOfADiskWithoutAWWN(t *testing.T) {
+	t.Parallel()
+	disk := sda()
+	disk.WWN = ""
+	disk.Path = "pci-0000:00:1f.2-ata-2"
+	r := newInstallerRig(t, "{{disk}} {{disk_key}}={{disk_id}} {{up}}")
+	r.must(report("boot-1", disk), bareInstallerTask("t1"))
+	r.must(r.approveErase("t1"), report("boot-1", disk))
+	r.must(r.takeInstaller("t1"))
+	got, err := r.kickstartOf("token-t1")
+	if want := "/dev/disk/by-path/" + disk.Path + " ID_PATH=" + disk.Path + ".0 "; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q and error %v, want %q", got, err, want)
+	}
+}

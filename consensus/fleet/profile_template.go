@@ -206,7 +206,7 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 			return fmt.Sprint(disk.SizeBytes), nil
 		}
 		if v.plan != nil {
-			return v.disk(name, m, disk.DiskID)
+			return v.disk(name, m, v.plan.Disks()[place].DiskID) // without the path that WithPaths adds
 		}
 		path, err := planning.DiskPath(disk) // for a boot that a release before LevelHistory has approved
 		if err != nil {
