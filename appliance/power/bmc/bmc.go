@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
 	"time"
 )
@@ -32,6 +33,8 @@ type Target struct {
 	Broadcasts []netip.Addr
 	// Dial opens every connection to the target.
 	Dial Dialer
+	// InProcess, if set, carries Redfish requests to a simulated BMC in place of TLS connections.
+	InProcess http.RoundTripper
 	// IsStale, if set, reports whether an IPMI session may lose the console to a new one.
 	IsStale func(bmc netip.AddrPort, session uint32) bool
 

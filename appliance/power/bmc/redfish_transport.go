@@ -26,6 +26,7 @@ type transport struct {
 	dialer   Dialer
 	patience patience
 	http     *http.Transport
+	carrier  http.RoundTripper // http, unless the BMC is in this process
 	pin      atomic.Pointer[string]
 }
 
@@ -39,6 +40,11 @@ func newTransport(target Target, p patience) *transport {
 		DisableCompression:     true, // it spoils the ETags of iDRACs
 		IdleConnTimeout:        4 * time.Second,
 		MaxResponseHeaderBytes: 64 << 10,
+	}
+	t.carrier = t.http
+	if target.InProcess != nil {
+		t.carrier = target.InProcess
+		t.pin.Store(new("")) // there is no certificate
 	}
 	return t
 }
@@ -94,7 +100,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithTimeout(req.Context(), t.patience.answer)
 	defer cancel()
-	resp, err := t.http.RoundTrip(req.WithContext(ctx))
+	resp, err := t.carrier.RoundTrip(req.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -145,6 +145,16 @@ func (b *BMC) State() State {
 		PasswordChanges: b.account.changes, IPMIEnabled: !b.ipmiOff.Load()}
 }
 
+// BootByItself is for a host that has just rebooted or started without the BMC. Like a power-on, that begins a POST and
+// uses up the boot override. It reports whether the host boots from the network.
+func (b *BMC) BootByItself() (netboot bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.post()
+	_, netboot = b.takeOverride()
+	return netboot
+}
+
 func (b *BMC) password() string {
 	if b.has("wrong-password") {
 		return "not " + b.account.password
@@ -178,14 +188,22 @@ func (b *BMC) powerOn() error {
 		return nil
 	}
 	b.post()
-	o := b.override
-	expired := !o.expires.IsZero() && (time.Now().After(o.expires) || b.has("valid-bit-expires"))
-	b.override.network, b.override.expires = o.network && o.persistent && !expired, time.Time{}
-	b.override.target = ""
+	o, netboot := b.takeOverride()
 	if disc := b.discFor(o); disc != nil {
 		return b.config.BootMedium(disc)
 	}
-	return b.config.Host.PowerOn(o.network && b.pxeWorks() && !o.futile && !expired && (o.uefi || !b.config.UEFI) && !b.has("loses-override"))
+	return b.config.Host.PowerOn(netboot)
+}
+
+// takeOverride returns the override for this boot, and whether the firmware follows it to the network.
+func (b *BMC) takeOverride() (o override, netboot bool) {
+	o = b.override
+	expired := !o.expires.IsZero() && (time.Now().After(o.expires) || b.has("valid-bit-expires"))
+	b.override.network, b.override.expires = o.network && o.persistent && !expired, time.Time{}
+	b.override.target = ""
+	isLost := o.futile || expired || b.has("loses-override")
+	fitsFirmware := o.uefi || !b.config.UEFI
+	return o, o.network && b.pxeWorks() && fitsFirmware && !isLost
 }
 
 func (b *BMC) powerOff() error {

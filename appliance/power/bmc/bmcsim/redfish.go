@@ -75,7 +75,7 @@ type session struct {
 // ServeRedfish answers HTTPS on a plain TCP listener until the context ends, and closes it.
 func (b *BMC) ServeRedfish(ctx context.Context, listener net.Listener) error {
 	s := &http.Server{
-		Handler:     http.HandlerFunc(b.serveHTTP),
+		Handler:     b,
 		ReadTimeout: time.Minute,
 		ErrorLog:    slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 	}
@@ -87,7 +87,8 @@ func (b *BMC) ServeRedfish(ctx context.Context, listener net.Listener) error {
 	return nil
 }
 
-func (b *BMC) serveHTTP(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP answers one Redfish request. Where a BMC would close the connection, it panics with http.ErrAbortHandler.
+func (b *BMC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if b.has("silent") {
 		panic(http.ErrAbortHandler)
 	}

@@ -13,6 +13,7 @@ type RAID struct {
 	Volumes []Volume      // that exist from the start; only Level and Bays are read
 	Staged  bool          // a Dell controller that runs its jobs only in a POST, like a BOSS
 	JobTime time.Duration // how long a Dell job runs
+	Onboard bool          // the BMC also lists an onboard controller without drives
 	// BMCModel and BMCVersion replace those of an iDRAC 9 7.00, an iLO 6 or an XCC2.
 	BMCModel, BMCVersion string
 	// OnChange, if set, gets all volumes at the start and after every change. It must not call the BMC.
@@ -65,6 +66,26 @@ type storage struct {
 	requests []VolumeRequest
 	jobs     []*raidJob
 	created  int
+
+	controller ControllerState
+}
+
+// ControllerState is the condition of the RAID controller itself.
+type ControllerState string
+
+// The states.
+const (
+	ControllerHealthy ControllerState = ""
+	ControllerFailed  ControllerState = "failed"  // its health is Critical, and it takes no changes
+	ControllerMissing ControllerState = "missing" // the BMC lists neither the controller nor its drives and volumes
+)
+
+// SetController breaks or repairs the RAID controller. Its volumes are kept.
+func (b *BMC) SetController(state ControllerState) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.settleRAIDJob()
+	b.storage.controller = state
 }
 
 // Storage returns the zero value if the machine has no RAID controller.

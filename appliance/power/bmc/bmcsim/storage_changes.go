@@ -30,7 +30,9 @@ func (b *BMC) changeVolumes(header http.Header, r *http.Request, body object) an
 		return refuse(http.StatusUnauthorized, "NoValidSession", "There is no valid session.")
 	case b.has("raid-request-lost"):
 		return answer{status: noAnswer}
-	case b.has("raid-fails"):
+	case b.storage.controller == ControllerMissing:
+		return notFound()
+	case b.has("raid-fails"), b.storage.controller == ControllerFailed:
 		return internalError()
 	}
 

@@ -24,7 +24,35 @@ type raidJob struct {
 	ends   time.Time
 }
 
-// The callers of the methods in this file hold b.mu.
+// QueueRAIDJob is another admin who schedules a change on a Dell for the next boot. It deletes the volume if that has an
+// ID, and otherwise creates it. The result is the job's ID, or "" if the controller already has a job.
+func (b *BMC) QueueRAIDJob(v Volume) (id string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.settleRAIDJob()
+	if b.openRAIDJob() != nil {
+		return ""
+	}
+	change := volumeChange{request: len(b.storage.requests), create: v, delete: v.ID}
+	method := either(v.ID == "", http.MethodPost, http.MethodDelete)
+	b.storage.requests = append(b.storage.requests, VolumeRequest{Method: method})
+	b.queueRAIDJob(http.Header{}, change, "OnReset")
+	return b.openRAIDJob().id
+}
+
+// RAIDJobs returns the state of each job that has not been deleted, by ID: Scheduled, Running, Completed or Failed.
+func (b *BMC) RAIDJobs() map[string]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.settleRAIDJob()
+	states := map[string]string{}
+	for _, job := range b.storage.jobs {
+		states[job.id] = job.state
+	}
+	return states
+}
+
+// The callers of the methods below hold b.mu.
 
 func (b *BMC) applyTimes() []string {
 	if b.controllerIsUp() && !b.config.RAID.Staged {

@@ -8,7 +8,10 @@ import (
 	"strings"
 )
 
-const storagePath = systemPath + "/Storage"
+const (
+	storagePath = systemPath + "/Storage"
+	onboardPath = storagePath + "/Onboard"
+)
 
 // storageModel is how a vendor presents a RAID controller.
 type storageModel struct {
@@ -77,6 +80,12 @@ func (b *BMC) addStorageLinks(at string, body object) {
 }
 
 func (b *BMC) storageHealth() string {
+	switch b.storage.controller {
+	case ControllerFailed:
+		return "Warning"
+	case ControllerMissing:
+		return "OK"
+	}
 	for bay := range b.storage.drives {
 		d := b.drive(bay)
 		if d.Failed || d.Failing {
@@ -90,9 +99,16 @@ func (b *BMC) storageResource(at string) object {
 	if b.config.RAID == nil {
 		return nil
 	}
+	switch {
+	case at == storagePath:
+		return b.storageCollection()
+	case at == onboardPath && b.config.RAID.Onboard:
+		controller := object{"Name": "Onboard SATA", "SupportedRAIDTypes": []string{"RAID0", "RAID1"}}
+		return object{"StorageControllers": []object{controller}}
+	case b.storage.controller == ControllerMissing:
+		return b.raidJobResource(at)
+	}
 	switch at {
-	case storagePath:
-		return b.collection(b.controllerPath())
 	case b.controllerPath():
 		return b.subsystem()
 	case b.controllerPath() + "/Controllers":
@@ -117,6 +133,21 @@ func (b *BMC) storageResource(at string) object {
 	return b.raidJobResource(at)
 }
 
+func (b *BMC) storageCollection() object {
+	var paths []string
+	if b.storage.controller != ControllerMissing {
+		paths = append(paths, b.controllerPath())
+	}
+	if b.config.RAID.Onboard {
+		paths = append(paths, onboardPath)
+	}
+	return b.collection(paths...)
+}
+
+func (b *BMC) controllerHealth() string {
+	return either(b.storage.controller == ControllerFailed, "Critical", "OK")
+}
+
 func (b *BMC) subsystem() object {
 	drives := []object{}
 	for bay, d := range b.storage.drives {
@@ -130,7 +161,7 @@ func (b *BMC) subsystem() object {
 		body["Controllers"] = b.link(b.controllerPath() + "/Controllers")
 	}
 	if b.config.Vendor != HPE {
-		status["Health"] = "OK"
+		status["Health"] = b.controllerHealth()
 		body["StorageControllers"] = []object{b.raidController()}
 	}
 	return body
@@ -140,7 +171,7 @@ func (b *BMC) raidController() object {
 	name := b.storageModel().name
 	return object{
 		"Name": name, "Model": name, "FirmwareVersion": "52.28.3-5681", "SupportedRAIDTypes": raidTypes,
-		"Status":   object{"State": "Enabled", "Health": "OK"},
+		"Status":   object{"State": "Enabled", "Health": b.controllerHealth()},
 		"Location": object{"PartLocation": object{"LocationType": "Slot", "LocationOrdinalValue": 3}},
 	}
 }
