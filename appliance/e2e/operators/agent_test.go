@@ -91,22 +91,26 @@ func (h *host) poll() {
 	h.contact.Heard(m.ID, h.now())
 	idle := m.Installed != nil || t != nil || time.Since(h.agent.reported) > idleTime
 	switch {
+	case m.LeavesForRAID():
+		h.agent.left = time.Now()
+		h.leaveAgent(rebootForRAID)
+	case m.BMCJob.HoldsMachine():
 	case boot.Action == fleet.BootOnce:
 		h.agent.left = time.Now()
-		h.leaveAgent()
+		h.leaveAgent(bootByLPMOS)
 	case t != nil && t.Open():
 		h.follow(t)
 	case boot.Action == fleet.BootAgent && m.NextBoot != nil && m.NextBoot.WantsBoot():
 		h.report()
 	case boot.Action == fleet.BootLocal && idle:
-		h.leaveAgent()
+		h.leaveAgent(bootByLPMOS)
 	}
 }
 
-func (h *host) leaveAgent() {
+func (h *host) leaveAgent(cause bootCause) {
 	if _, err := h.propose(fleet.LeaveAgent{SessionHash: h.agent.session}); err == nil {
 		h.truth.bootBegins()
-		h.start()
+		h.redfish.judgeBoot(cause, h.start)
 	}
 }
 
@@ -161,14 +165,14 @@ func (h *host) follow(t *fleet.Task) {
 	}
 	h.contact.Heard(t.MachineID, h.now())
 	if t.Plan.Installs() {
-		h.next(26*time.Second, 35*time.Second, func() { h.endWrite(t) })
+		h.nextAtOwnSpeed(26*time.Second, 35*time.Second, func() { h.endWrite(t) })
 		return
 	}
 	h.begun = t.ID
 	if h.chance(25) { // an erase is long enough to meet a power cut
 		h.next(time.Second, 25*time.Second, h.losePower)
 	}
-	h.next(26*time.Second, 35*time.Second, func() { h.endWrite(t) })
+	h.nextAtOwnSpeed(26*time.Second, 35*time.Second, func() { h.endWrite(t) })
 }
 
 // findPlanned returns the plan's disks with what they really hold, if that is what the plan says or what
@@ -204,7 +208,8 @@ func (h *host) losePower() {
 }
 
 func (h *host) endWrite(t *fleet.Task) {
-	if h.member != nil && h.leader().lost.Load() { // the agent repeats its result until a node takes it
+	repeatsResult := h.member != nil || h.redfish != nil
+	if repeatsResult && h.leader().lost.Load() { // the agent repeats its result until a node takes it
 		h.next(time.Second, 10*time.Second, func() { h.endWrite(t) })
 		return
 	}

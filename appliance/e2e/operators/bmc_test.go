@@ -27,6 +27,9 @@ var faults = []fault{silent, refusesPassword, refusesPowerOn, losesAnswers, lose
 type driver struct{ h *host }
 
 func (w *world) openBMC(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
+	if w.hosts[0].redfish != nil {
+		return w.openRedfish(ctx, t)
+	}
 	d := driver{w.hosts[slices.IndexFunc(w.hosts, func(h *host) bool { return h.bmcAddress == t.Addr.String() })]}
 	if w.newRelay != nil {
 		if _, err := t.Dial(ctx, "udp", d.h.bmcAddress+":623"); err != nil {

@@ -250,6 +250,9 @@ func (w *world) restore() {
 	w.restoredAt = time.Now()
 	w.orders = maps.Clone(w.backup.orders)
 	w.electFrom(w.backup.snapshot, fleet.RaiseEpoch{Reason: "restored from a backup", By: "anna"})
+	if w.afterRestore != nil {
+		w.afterRestore()
+	}
 }
 
 // expire does what every node does four times a minute.

@@ -16,6 +16,7 @@ type disk struct {
 	serial     string
 	sizeBytes  uint64
 	unreadable bool
+	isVolume   bool // of a RAID controller; its serial number is its WWN
 
 	// dataSeen has the machines in which LPMOS has seen data that can still be recovered from it.
 	dataSeen map[*host]bool
@@ -106,6 +107,11 @@ func (d *disk) read() wire.Contents {
 // describe returns the disk's entry in an inventory.
 func (d *disk) describe(name string) wire.Disk {
 	out := wire.Disk{Name: name, Serial: d.serial, Transport: "sata", SizeBytes: d.sizeBytes, LogicalSector: 512, PhysicalSector: 512, Contents: d.read()}
+	if d.isVolume {
+		out.WWN = "naa." + d.serial
+		out.Transport = "scsi"
+		out.Erasing = &wire.EraseOffer{RAID: "megaraid_sas"}
+	}
 	switch {
 	case d.unreadable:
 	case d.set == nil || d.set.kind == "":

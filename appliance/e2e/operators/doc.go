@@ -43,10 +43,24 @@
 //     takes each machine once, and keeps to its number and its time.
 //     It keeps no such machine from booting its disk, and no machine at all once its requests have lapsed.
 //  25. --follow writes to no machine that has data on any disk, unless a person has reviewed it and typed its name.
+//  26. Every action that a machine, task or batch offers is accepted at that moment, given valid input.
+//  27. Whatever waits for a person is listed as needing attention.
+//  28. No RAID volume changes outside an approval, unless another admin queued the change and a user requested the boot.
+//     An approval is sent once. LPMOS deletes no job of somebody else.
+//  29. No machine is pruned, replaced or forgotten while LPMOS carries out its BMC job.
+//  30. A bad drive or controller that LPMOS has read needs attention until it is repaired or accepted. So does a failed
+//     BMC job, until it is dismissed or a change of the same kind follows.
+//  31. A stopped rollout shuts no further running server down. The rollout that is advised after a cancellation covers
+//     the servers that got the failing user data, and counts those that are still booting toward its limit.
 //
 // A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
 // finish one job after the other while disks and records change in between. The other kinds of sequence are
 // about holders who share a pool, rollouts, boot media, leases, changing addresses, faults, and --follow.
 //
-// LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
+// A mixed sequence is a rush with the moves of all features, in which the real Redfish driver talks to simulated BMCs.
+// Only these check invariants 26 to 31. A new move goes into mix.themes, with a milestone in playMixes and its route in
+// routesWithMoves. A new offered action needs a trial in laws_offers_test.go.
+//
+// LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first. LPMOS_BUGS names the known
+// bugs that should fail a sequence, although switchedOff lists them.
 package operators

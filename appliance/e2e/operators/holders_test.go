@@ -3,6 +3,7 @@ package operators
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,12 +103,12 @@ func (w *world) relist() {
 // tendPool is two admins who approve what waits, and start failed returns again.
 func (w *world) tendPool() {
 	for _, m := range w.look(anna) {
-		if m.Pool.Problem == "" || m.Pool.Unapproved {
+		if m.Pool == nil || m.Pool.Problem == "" || m.Pool.Unapproved {
 			continue
 		}
 		if m.Pool.State == types.MemberReturning {
 			w.count(returnStuck)
-			if !w.needingAPerson()[w.hostOf[m.ID]] {
+			if m.OutOfService == "" && !w.needingAPerson()[w.hostOf[m.ID]] {
 				w.fail("the return of %s is stuck (%s), and it is not listed as needing a person", m.Name, m.Pool.Problem)
 			}
 		}
@@ -164,9 +165,13 @@ func (w *world) allocate() {
 	}
 }
 
+func (w *world) poolHosts() []*host {
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.tenancy == nil })
+}
+
 // someMember picks a machine, and mostly its holder.
 func (w *world) someMember() (*host, person) {
-	h := pick(w, w.hosts)
+	h := pick(w, w.poolHosts())
 	i := slices.IndexFunc(holders, func(p person) bool { return p.name == h.tenancy.holder })
 	if i >= 0 && w.chance(70) {
 		return h, holders[i]
@@ -224,6 +229,7 @@ func (w *world) use() {
 	})
 	if w.send(p, try.request, try.body, nil) {
 		h.judgeUse(p)
+		h.startAsked = h.startAsked || strings.HasSuffix(try.request, "/power")
 	} else if h.tenancy.holder != "" && h.tenancy.holder != p.name {
 		w.count(strangerBarred)
 	}

@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -32,6 +33,8 @@ type host struct {
 	member  *member  // nil outside a random rollout
 	truth   *truth   // nil outside the sequences with faults, which judge alerts instead of consents
 
+	redfish *redfishBMC // nil outside the mixed sequences, which use the real driver
+
 	name, mac, uuid, serial, bmcAddress string
 
 	disks        []*disk
@@ -42,6 +45,7 @@ type host struct {
 	halfWritten  bool   // a write has destroyed its OS, and has not finished
 	lostInstall  string // lastInstall, if a restore has lost it
 	netbootFirst bool
+	slowness     float64       // multiplies the time of a boot or a write, unless it is 0
 	shutdownTime time.Duration // of its system; 0 if that ignores the power button
 
 	stage    stage
@@ -105,6 +109,15 @@ func (h *host) next(least, most time.Duration, f func()) {
 	})
 }
 
+// nextAtOwnSpeed is next for work that takes longer on a slow machine.
+func (h *host) nextAtOwnSpeed(least, most time.Duration, f func()) {
+	h.next(h.atOwnSpeed(least), h.atOwnSpeed(most), f)
+}
+
+func (h *host) atOwnSpeed(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * cmp.Or(h.slowness, 1))
+}
+
 func (h *host) enter(s stage) {
 	h.truth.changesStage(h.stage, s)
 	h.stage, h.lastActivity = s, time.Now()
@@ -124,7 +137,10 @@ func (h *host) start() {
 	if h.truth != nil {
 		post = h.truth.post
 	}
-	h.next(post+25*time.Second, post+80*time.Second, func() {
+	if h.redfish != nil {
+		post = h.redfish.beginPOST()
+	}
+	h.next(post+h.atOwnSpeed(25*time.Second), post+h.atOwnSpeed(80*time.Second), func() {
 		overridden := h.override && h.fault != firmwareIgnoresOverride
 		triesISO := h.bootsISO
 		h.override, h.bootsISO = false, false
@@ -147,7 +163,7 @@ func (h *host) bootDisk() {
 	if !h.bootable() {
 		return
 	}
-	h.next(20*time.Second, 30*time.Second, h.comeUp)
+	h.nextAtOwnSpeed(20*time.Second, 30*time.Second, h.comeUp)
 }
 
 func (h *host) comeUp() {
@@ -198,7 +214,7 @@ func (h *host) netboot() {
 		}
 		if d.Action == fleet.BootAgent {
 			h.truth.bootBegins()
-			h.next(5*time.Second, 30*time.Second, h.startAgent)
+			h.nextAtOwnSpeed(5*time.Second, 30*time.Second, h.startAgent)
 		}
 	}
 }
@@ -236,6 +252,7 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 	h.next(time.Minute, 2*time.Minute, func() {
 		d.fill(h.otherSystem())
 		d.systemOf, h.phone = h, once.Token
+		h.firstBoot = nil
 		h.start()
 	})
 }

@@ -28,6 +28,8 @@ type tenancy struct {
 	// outsideErase is a batch that an admin has approved outside the pool. It may resume after the machine has rejoined.
 	outsideErase string
 	outsideDisks []string
+	// reviewed has the tasks that a person has approved with a review of their own, in the mixed sequences.
+	reviewed []string
 }
 
 func (t *tenancy) approve(row types.ReviewRow) {
@@ -141,6 +143,9 @@ func (h *host) judgePoolWrite(t *fleet.Task) {
 		if !slices.Contains(approved, d.Serial) {
 			h.fail("law 1: %s writes to %s, which no admin has approved for the pool", h.name, d.Serial)
 		}
+	}
+	if !t.Plan.Installs() && slices.Contains(h.tenancy.reviewed, t.ID) {
+		return // the allocation continues
 	}
 	if !t.Plan.Installs() {
 		if holder := h.tenancy.heldBy(); holder != "" {

@@ -39,8 +39,11 @@ func (h *host) serves() bool {
 func (h *host) shuttingRollout() (b *fleet.Batch) {
 	h.leader().View(func(s *fleet.State) {
 		m := s.MachineByMAC(h.mac)
-		if r := m.Power.Request; r != nil && r.For != "" && m.NextBoot == nil {
-			b = s.Batch(s.Task(m.TaskID).BatchID)
+		if m == nil || m.NextBoot != nil || s.OpenTask(m) == nil {
+			return
+		}
+		if r := m.Power.Request; r != nil && r.For != "" {
+			b = s.Batch(s.OpenTask(m).BatchID)
 		}
 	})
 	if b == nil || b.Roll == nil {

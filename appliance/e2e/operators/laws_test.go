@@ -126,6 +126,12 @@ func (h *host) allow(c consent) {
 			c.until = c.at.Add(life)
 		}
 	}
+	if h.rolloutTasks[c.subject] {
+		c.until = c.at.Add(rolloutLife)
+	}
+	if h.tenancy != nil && c.erases != (erasure{}) {
+		h.tenancy.reviewed = append(h.tenancy.reviewed, c.subject)
+	}
 	h.noteAnyContents(c)
 	if c.askedRestart {
 		h.restartEnded = ""
@@ -235,11 +241,14 @@ func (h *host) judgeShutdown() (lostPower func()) {
 		h.judgeMemberShutdown()
 		return func() {}
 	}
+	if h.beforeShutdown != nil {
+		h.beforeShutdown(h)
+	}
 	c := h.consentToShutdown()
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
 	if c == nil && !restarting && !h.tenancy.allowsShutdown() {
-		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
+		h.failAs(h.bugOfPowerRequest(), "law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
 	}
 	h.count(shutDown)
 	h.stopping = &debt{since: time.Now()}
@@ -274,7 +283,7 @@ func (h *host) consentToShutdown() *consent {
 func (h *host) judgePowerOn() {
 	boots := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject == oneTimeBoot })
 	if h.truth == nil && !boots && !h.startAsked && h.record().OutOfService != "" {
-		h.fail("law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
+		h.failAs(h.bugOfPowerRequest(), "law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
 	}
 }
 

@@ -17,7 +17,7 @@ func (w *world) changeDisks() {
 
 // letsIn reports whether somebody can get at the disks now. A machine in the agent is restarted for that.
 func (h *host) letsIn() bool {
-	if h.isOffToInstaller() {
+	if h.isOffToInstaller() || h.tenancy != nil { // a pool has its own moves, which keep track of holders' data
 		return false
 	}
 	if h.stage == inAgent {
@@ -82,7 +82,8 @@ func (h *host) moveDisks() {
 	}
 	wholeSet := first.set != nil && h.chance(70)
 	for _, d := range slices.Clone(h.disks) {
-		if d == first || (wholeSet && d.set == first.set) {
+		isMoved := d == first || (wholeSet && d.set == first.set)
+		if isMoved && !d.isVolume {
 			h.takeOut(d)
 			to.putIn(d)
 		}

@@ -283,8 +283,14 @@ func (w *world) approveBatch() {
 	p := w.somebody()
 	id, ok := w.chooseBatch(p, "approve")
 	restart := w.chance(50)
+	if ok {
+		w.approveBatchAs(p, id, restart)
+	}
+}
+
+func (w *world) approveBatchAs(p person, id string, restart bool) {
 	var review types.Review
-	if !ok || !w.read(p, fmt.Sprintf("GET /batches/%s/review?restart=%t", id, restart), nil, &review) {
+	if !w.read(p, fmt.Sprintf("GET /batches/%s/review?restart=%t", id, restart), nil, &review) {
 		return
 	}
 	approval, rows := w.tick(p, review, restart)

@@ -54,16 +54,20 @@ func (h *host) returnAs(p person) {
 	}
 }
 
-// restorePool restores an earlier backup. The admins may approve the pool and leave for a while, before they
-// find out who really has which machine.
 func (w *world) restorePool() {
 	if w.backup == nil {
 		w.backUp()
 		return
 	}
-	ends := false
 	w.restore()
-	for _, h := range w.hosts {
+	w.sortOutPool()
+}
+
+// sortOutPool follows a restore. The admins may approve the pool and leave for a while, before they
+// find out who really has which machine.
+func (w *world) sortOutPool() {
+	ends := false
+	for _, h := range w.poolHosts() {
 		ends = ends || w.backup.expires[h] && h.tenancy.heldBy() != ""
 		h.tenancy.holder, h.tenancy.until, h.tenancy.missed = h.tenancy.heldBy(), time.Time{}, nil
 		for _, d := range slices.Concat(h.disks, []*disk{h.tenancy.dropped}) {
@@ -81,7 +85,7 @@ func (w *world) restorePool() {
 	}
 	for _, m := range w.look(anna) {
 		h, a := w.hostOf[m.ID], m.Pool.Held()
-		if a != nil && a.Holder.Name == h.tenancy.holder {
+		if h.tenancy == nil || (a != nil && a.Holder.Name == h.tenancy.holder) {
 			continue
 		}
 		if h.tenancy.holder != "" && w.chance(80) && h.reassign(h.tenancy.holder) {
@@ -93,7 +97,7 @@ func (w *world) restorePool() {
 }
 
 func (w *world) reassignAny() {
-	h := pick(w, w.hosts)
+	h := pick(w, w.poolHosts())
 	if h.tenancy.heldBy() != "" {
 		h.reassign(pick(w, holders).name)
 	}
@@ -122,7 +126,11 @@ func (w *world) rescue() {
 	if h.record().Pool.Listed {
 		return
 	}
-	if w.lpmosConfirming(p, []string{"machine", "boot", h.mac, "rescue", "--restart"}, nil).err == nil && p != anna {
+	if w.lpmosConfirming(p, []string{"machine", "boot", h.mac, "rescue", "--restart"}, nil).err != nil {
+		return
+	}
+	h.allow(consent{by: p, subject: oneTimeBoot, askedRestart: true})
+	if p != anna {
 		h.judgeUse(p)
 	}
 }

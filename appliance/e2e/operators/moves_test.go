@@ -117,10 +117,14 @@ func (w *world) forget() {
 }
 
 func (w *world) cancel() {
-	p := w.somebody()
-	m, ok := w.choose(p, func(m types.Machine) bool {
+	w.cancelOne(func(m types.Machine) bool {
 		return m.NextBoot != nil || (hasTask(m) && m.Phase != types.PhaseInstalled)
 	})
+}
+
+func (w *world) cancelOne(fits func(types.Machine) bool) {
+	p := w.somebody()
+	m, ok := w.choose(p, fits)
 	if !ok {
 		return
 	}

@@ -28,4 +28,6 @@ func TestManyRandomAddresses(t *testing.T) { playAddresses(t, testkit.Scaled(t, 
 
 func TestManyRandomFaults(t *testing.T) { playFaults(t, testkit.Scaled(t, 10_000)) }
 
+func TestManyRandomMixes(t *testing.T) { playMixes(t, testkit.Scaled(t, 10_000)) }
+
 func TestManyRandomRestores(t *testing.T) { playRestores(t, testkit.Scaled(t, 10_000)) }

@@ -3,6 +3,7 @@ package operators
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"runtime/debug"
 	"strconv"
@@ -88,8 +89,9 @@ func playSequences(t *testing.T, sequences int) {
 	playAll(t, sequences, usual, (*world).play, leastPercent)
 }
 
-// playAll demands the milestones if there are enough sequences.
-func playAll(t *testing.T, sequences, enough int, story func(*world), leastPercent map[milestone]int) {
+// playAll demands the milestones if there are enough sequences. It returns how many sequences reached each.
+func playAll(t *testing.T, sequences, enough int, story func(*world), leastPercent map[milestone]int) map[milestone]int {
+	checkBugNames(t)
 	first := setting(t, "LPMOS_SEED", int(testkit.DefaultSeed()))
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and nearly all of it garbage
 	s := newSite(t)
@@ -112,6 +114,7 @@ func playAll(t *testing.T, sequences, enough int, story func(*world), leastPerce
 			t.Errorf("only in %d of %d sequences %s; want %d %%", reached[m], sequences, m, percent)
 		}
 	}
+	return reached
 }
 
 func setting(t *testing.T, name string, usual int) int {
@@ -131,6 +134,7 @@ func setting(t *testing.T, name string, usual int) int {
 type site struct {
 	api.Cluster // for the event feed, which nobody reads
 	server      *api.Server
+	routes      *http.ServeMux
 	secret      trust.Secret
 	media       *bootmedia.Service
 	world       *world
@@ -143,12 +147,14 @@ func newSite(t *testing.T) *site {
 	s.media = newMedia(s, "api")
 	cfg.Doors = s.media
 	cfg.NewID = func() string { return s.world.newID("t") }
+	s.connectBMCs(&cfg)
 	cfg.NewToken = func() string { return fmt.Sprintf("%032x", s.world.serials.Add(1)) }
 	server, err := api.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.server = server
+	s.routes = routesOf(server)
 	return s
 }
 
@@ -171,7 +177,7 @@ func (s *site) LastContact(machineID string) time.Time { return s.world.contact.
 func (s *site) play(t *testing.T, seed int, story func(*world)) *world {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, problems: s.server.Problems, secret: s.secret, media: s.media, contact: apitest.NewNode().Contact,
+		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, routes: s.routes, problems: s.server.Problems, secret: s.secret, media: s.media, contact: apitest.NewNode().Contact,
 			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, orders: map[string]order{}, reached: map[milestone]bool{}}
 		s.world = w
 		w.mu.Lock()

@@ -76,7 +76,8 @@ func (w *world) serve(p person, r *http.Request) *httptest.ResponseRecorder {
 	ctx := auth.With(r.Context(), auth.Caller{Name: p.name, UserID: "u-" + p.name, Role: p.role})
 	answer := httptest.NewRecorder()
 	w.handler.ServeHTTP(answer, r.WithContext(ctx))
-	if answer.Code >= http.StatusInternalServerError {
+	isBMCError := answer.Code == http.StatusBadGateway && needsBMC(r)
+	if answer.Code >= http.StatusInternalServerError && !isBMCError {
 		w.fail("%s %s: %d %s", r.Method, r.URL, answer.Code, answer.Body)
 	}
 	return answer

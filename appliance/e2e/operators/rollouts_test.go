@@ -229,11 +229,15 @@ func (r *rollout) bootRescue() {
 	}
 }
 
-func (r *rollout) otherUserData() (file string) {
-	file = filepath.Join(r.tempDir(), "corrected.yaml")
-	text := fmt.Sprintf("#cloud-config\nruncmd: [echo %d]\n", r.serials.Add(1))
+func (w *world) otherUserData() (file string) {
+	return w.userDataFile(fmt.Sprint("echo ", w.serials.Add(1)))
+}
+
+func (w *world) userDataFile(command string) (file string) {
+	file = filepath.Join(w.tempDir(), "user-data.yaml")
+	text := "#cloud-config\nruncmd: [" + command + "]\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		r.fail("write the user data: %v", err)
+		w.fail("write the user data: %v", err)
 	}
 	return file
 }

@@ -154,9 +154,13 @@ func (w *world) judgeFirstBoots() {
 
 // lacksItsService reports whether a member counts as down for invariant 20.
 func (h *host) lacksItsService() bool {
-	f, plan := h.firstBoot, h.member.rollout.plan
+	f := h.firstBoot
+	plan := &types.Roll{}
+	if h.member != nil {
+		plan = h.member.rollout.plan
+	}
 	switch {
-	case f.accepted:
+	case f == nil || f.accepted:
 		return false
 	case plan.Ready != "" || plan.IgnoreUserDataErrors:
 		timeout := max(15*time.Minute, time.Duration(plan.UserDataTimeoutSeconds)*time.Second)

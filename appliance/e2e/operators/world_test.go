@@ -36,6 +36,7 @@ type world struct {
 	tempDir     func() string
 	ctx         context.Context
 	handler     http.Handler
+	routes      *http.ServeMux // only finds the pattern of a request
 	problems    func() ([]types.ProblemGroup, map[string]bool)
 	secret      trust.Secret
 	media       *bootmedia.Service
@@ -78,6 +79,10 @@ type world struct {
 	beforeWrite  func(*host, *fleet.Task) // may be nil
 
 	beforeRequestedBoot func(*host) // may be nil
+	beforeShutdown      func(*host) // may be nil
+	afterRestore        func()      // may be nil
+
+	rolloutTasks map[string]bool // whose consents last for rolloutLife
 
 	newRelay func(*node) *relay.Router // may be nil
 	// The machines for which the webhook and the service of a roll say no.
@@ -202,10 +207,15 @@ func (w *world) play() {
 
 // rush has people act without waiting for each other or for the machines, while BMCs and leaders fail.
 func (w *world) rush() {
+	w.rushWith(w.chooseMoves(), 44, w.judgeViews)
+	w.windDown()
+}
+
+// rushWith calls judge after each move, at a moment when nothing else is running.
+func (w *world) rushWith(moves []func(*world), steps int, judge func()) {
 	w.inRush = true
 	defer func() { w.inRush = false }()
-	moves := w.chooseMoves()
-	for range 44 {
+	for range steps {
 		if len(w.clicks) > 0 && w.chance(50) {
 			i := w.random.IntN(len(w.clicks))
 			click := w.clicks[i]
@@ -215,10 +225,16 @@ func (w *world) rush() {
 			pick(w, moves)(w)
 		}
 		w.wait(w.pause())
-		w.judgeViews()
+		judge()
 		if w.failure != "" {
 			return
 		}
+	}
+}
+
+func (w *world) windDown() {
+	if w.failure != "" {
+		return
 	}
 	w.settle()
 	w.mendBMCs()
