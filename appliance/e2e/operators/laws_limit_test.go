@@ -12,9 +12,7 @@ import (
 // Invariants 12 and 31 in the mixed sequences. Anything may happen to a member here, so only those count whose state
 // LPMOS can know: it has installed them with an image, and it probes them.
 
-const (
-	rolloutShutdown milestone = "a rollout shut a running server down"
-)
+const rolloutShutdown milestone = "a rollout shut a running server down"
 
 const (
 	sampleTime = 5 * time.Second

@@ -70,7 +70,7 @@ var batchTrials = map[string]trial{
 }
 
 // invalidInput matches the refusals that other settings would avoid.
-var invalidInput = regexp.MustCompile(`has not been read since profile`)
+var invalidInput = regexp.MustCompile(`has not been read since profile|no disk matching|--erase-others`)
 
 // knownRefusals are matched against "KIND ACTION: REFUSAL".
 var knownRefusals = []struct {

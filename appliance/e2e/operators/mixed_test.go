@@ -120,6 +120,7 @@ func (m *mix) setUpRack() {
 		m.hosts = append(m.hosts, h)
 	}
 	m.setUp()
+	m.after(time.Second/3, m.expirePowerRequests) // between the leader's ticks
 	if m.chance(60) {
 		const script = "#!ipxe\nset report {{up}}\nexit\n"
 		m.must(anna, "POST /profiles", types.ProfileRequest{Name: installer, Kind: fleet.ProfileScript, Script: script, Replace: true})
@@ -176,6 +177,19 @@ func (m *mix) waitUntil(happened func(*fleet.State) bool) {
 		}
 		m.wait(m.between(5*time.Second, 15*time.Second))
 	}
+}
+
+// expirePowerRequests does what look does, since people here may not look at the list for many minutes. Otherwise, the
+// next start would be blamed on a request that has long ended. It repeats itself until the sequence ends.
+func (m *mix) expirePowerRequests() {
+	m.after(sampleTime, m.expirePowerRequests)
+	m.leader().View(func(s *fleet.State) {
+		for _, h := range m.hosts {
+			if machine := s.MachineByMAC(h.mac); machine != nil && machine.Power.Request == nil {
+				h.request = nil
+			}
+		}
+	})
 }
 
 // observe sees every request to the API.

@@ -97,6 +97,7 @@ func (m *mix) hangServer() {
 	h.boot++
 	h.enter(hung)
 	m.oftenSoonAfter(m.replaceServer)
+	m.watchRolloutUntil(func(*fleet.Batch) bool { return false }) // so that the sequence does not end before the next turn
 }
 
 // watchRolloutUntil also ends when no rollout is making progress.
@@ -181,7 +182,7 @@ func (m *mix) beginRollout() {
 		userData = m.userDataFile(failingCommand)
 	}
 	if m.typeRollout(selection, atATime, userData) != nil {
-		m.oftenSoonAfter(m.stepIn, m.cancelTurn, m.cancelTurn, m.awaitStop, m.awaitStop, m.awaitStop)
+		m.oftenSoonAfter(m.stepIn, m.cancelTurn, m.cancelTurn, m.awaitStop, m.awaitStop, m.awaitStop, m.hangServer, m.hangServer)
 	}
 }
 
@@ -198,7 +199,8 @@ func (m *mix) typeRollout(selection []string, atATime int, userDataFile string) 
 	if len(selection) == 0 {
 		return nil
 	}
-	line := fmt.Sprint("install --image ", image, " --disk smallest --restart --erase-data --any-contents --within ", rolloutLife, " --at-a-time ", atATime)
+	line := fmt.Sprint("install --image ", image, " --disk smallest --restart --erase-data --any-contents",
+		" --within ", rolloutLife, " --at-a-time ", atATime)
 	out := m.lpmosConfirming(anna, slices.Concat(strings.Fields(line), selection, []string{"--user-data", userDataFile}), nil)
 	var review types.Review
 	var b types.Batch
