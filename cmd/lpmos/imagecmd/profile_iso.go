@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/debian"
 	"github.com/lpmos/lpmos/images/installer"
 	"github.com/lpmos/lpmos/images/iso9660"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -99,6 +100,11 @@ func (f *profileFiles) isoFiles(cmd *cobra.Command, found *installer.Installer, 
 	} else {
 		f.files = append([]string{named}, f.files...)
 	}
+	if found.Debian != "" && image.Has(debian.DVDInitrd) {
+		if err := f.debianDrivers(image, dir); err != nil {
+			return fmt.Errorf("%s: %w", f.fromISO, err)
+		}
+	}
 	switch {
 	case f.kernel != "":
 		return nil
@@ -142,6 +148,21 @@ func (f *profileFiles) debianISO(cmd *cobra.Command, found *installer.Installer,
 	}
 	f.kernel, f.initrds = netboot.Kernel, append([]string{netboot.Initrd}, f.initrds...)
 	return nil
+}
+
+// debianDrivers adds the disk drivers that Debian's netboot installer cannot load from a DVD.
+func (f *profileFiles) debianDrivers(image *iso9660.Image, dir string) error {
+	from, err := image.Open(debian.DVDInitrd)
+	if err != nil {
+		return err
+	}
+	to, err := os.Create(filepath.Join(dir, "dvd-drivers.gz"))
+	if err != nil {
+		return err
+	}
+	f.initrds = append([]string{to.Name()}, f.initrds...)
+	err = debian.WriteDVDDrivers(to, io.NewSectionReader(from, 0, from.Size()))
+	return errors.Join(err, to.Close())
 }
 
 // extract copies a file out of an image.
