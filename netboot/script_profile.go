@@ -179,6 +179,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		if p, err = s.profiles.Take(ctx, m, d, ask.node); err == nil {
 			s.stats.add("script.profile")
 			p.Shim, p.EveryTime = s.shim(m, d, ask.node), d.BootRequest.EveryTime
+			p.Args = withSerialConsole(p.Args, s.kernelArgs)
 			p.cpu = bootfile.CPUOf(ask.built)
 			d.Reason = "profile " + p.Name + ", " + d.Reason
 			return in.profile(p, ask.node, title(d), d.drives()...), d

@@ -39,8 +39,10 @@ func (c Cache) Installer(ctx context.Context, release string) (Installer, error)
 // InstallerArgs is the template of the installer's kernel command line. It suppresses all
 // questions, even about a missing gateway or DNS, and gets its answers from the node.
 // Without BOOTIF it would take the first NIC that has a link, and without netcfg/hostname the name from DHCP or DNS.
+// With a preseed it runs on one console, and prefers a serial one even if tty0 comes last. So the node adds a
+// serial console only if its kernel_args name one.
 // {{Placeholders}} are filled in per machine.
-const InstallerArgs = "auto=true priority=critical url={{answers}}preseed.cfg interface=auto BOOTIF=01-{{mac}} netcfg/no_default_route=true {{network:debian-args}} hostname={{name}} netcfg/hostname={{name}} domain= console=tty0 console=ttyS0,115200"
+const InstallerArgs = "auto=true priority=critical url={{answers}}preseed.cfg interface=auto BOOTIF=01-{{mac}} netcfg/no_default_route=true {{network:debian-args}} hostname={{name}} netcfg/hostname={{name}} domain= console=tty0"
 
 //go:embed preseed.cfg
 var preseed string
