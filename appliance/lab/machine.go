@@ -45,7 +45,7 @@ type Disk struct {
 	Bytes  int64  `json:"bytes"`         // used when the file is made
 	Serial string `json:"serial"`        // letters, digits, - and _; at most 20; virtio disks may have none
 	Bus    string `json:"bus"`           // "virtio", "nvme", "ahci", "scsi", or "megaraid" for SCSI behind that controller; "cd" or "stick" for a medium
-	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; not for virtio and nvme
+	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; not for virtio, and for nvme the EUI-64 of a Namespace
 	// Namespace, from 1, makes NVMe disks with the same serial parts of one device.
 	Namespace int `json:"namespace,omitempty"`
 	// Detached says that the namespace is not attached, and so no disk.
@@ -165,8 +165,10 @@ func validateDisks(disks []Disk) error {
 			return fmt.Errorf("disk %d: %d bytes: must be a multiple of 512 and at least 1 MiB", i, d.Bytes)
 		case !diskSerial.MatchString(d.Serial) && !(d.Serial == "" && d.Bus == "virtio"):
 			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _ (optional only for virtio disks)", i, d.Serial)
-		case d.WWN != "" && (!diskWWN.MatchString(d.WWN) || d.Bus == "virtio" || d.Bus == "nvme"):
-			return fmt.Errorf("disk %d: wwn %q: must be 0x followed by 16 hex digits, and requires the ahci, scsi or megaraid bus", i, d.WWN)
+		case d.WWN != "" && !diskWWN.MatchString(d.WWN):
+			return fmt.Errorf("disk %d: wwn %q: must be 0x followed by 16 hex digits", i, d.WWN)
+		case d.WWN != "" && d.Namespace == 0 && (d.Bus == "virtio" || d.Bus == "nvme"):
+			return fmt.Errorf("disk %d: wwn %q: requires the ahci, scsi or megaraid bus, or an NVMe namespace", i, d.WWN)
 		case (d.Namespace != 0 || d.Detached) && (d.Bus != "nvme" || d.Namespace < 1):
 			return fmt.Errorf("disk %d: namespace %d: must be at least 1, and requires the nvme bus", i, d.Namespace)
 		case slices.ContainsFunc(disks[:i], func(o Disk) bool { return o.Path == d.Path }):

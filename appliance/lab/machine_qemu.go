@@ -210,5 +210,9 @@ func namespaceArgs(disks []Disk, i int) (a []string) {
 		a = append(a, "-device", fmt.Sprintf("nvme-subsys,id=subsys%d,nqn=%s", i, d.Serial),
 			"-device", fmt.Sprintf("nvme,id=nvme%d,serial=%s,subsys=subsys%d", i, d.Serial, i))
 	}
-	return append(a, "-device", fmt.Sprintf("nvme-ns,drive=disk%d,bus=nvme%d,nsid=%d,detached=%t", i, first, d.Namespace, d.Detached))
+	device := fmt.Sprintf("nvme-ns,drive=disk%d,bus=nvme%d,nsid=%d,detached=%t", i, first, d.Namespace, d.Detached)
+	if d.WWN != "" {
+		device += ",eui64=" + d.WWN
+	}
+	return append(a, "-device", device)
 }

@@ -53,6 +53,26 @@ build/images/golden/done: appliance/e2e/journey/testdata/make-golden-machine | b
 build/images/fai/root.squashfs: appliance/e2e/journey/testdata/make-fai-root | build/tools/mkroot
 	$< $(@D)
 
+# A small mirror and a DVD for Debian's installer. The scripts run in a chroot, which keeps the udebs that they built.
+INSTALLER_SCRIPTS := appliance/e2e/journey/testdata/debian-installer
+INSTALLER_ROOT    := build/debian-installer/builder
+IN_INSTALLER_ROOT := unshare --pid --fork --kill-child --root=$(INSTALLER_ROOT) --mount-proc
+
+$(INSTALLER_ROOT): | build/tools/mkroot
+	install -d -m 700 $(@D)
+	rm -rf $@.new
+	build/tools/mkroot bookworm $@.new --format=directory --variant=apt --dpkgopt=force-unsafe-io \
+	  --aptopt='APT::Install-Recommends "false"' --include=apt-utils,dpkg-dev,gpg,gpg-agent,xorriso,cpio,kmod
+	mv $@.new $@
+
+build/debian-installer/udebs.done: $(INSTALLER_SCRIPTS)/make-udebs | $(INSTALLER_ROOT)
+	cp $< $(INSTALLER_ROOT) && $(IN_INSTALLER_ROOT) /make-udebs
+	touch $@
+
+build/debian-installer/media: $(INSTALLER_SCRIPTS)/make-media build/debian-installer/udebs.done
+	cp $< $(INSTALLER_ROOT) && $(IN_INSTALLER_ROOT) /make-media
+	rm -rf $@ && mv $(INSTALLER_ROOT)/media/out $@
+
 build/images/cloud-ready.raw build/images/dracut-ready.raw: %-ready.raw: %.raw $(PREPARE_FILES) | bin/lpmos
 	rm -f $@
 	bin/lpmos image prepare $< --mirror --out $@

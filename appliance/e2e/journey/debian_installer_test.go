@@ -3,18 +3,14 @@
 package journey
 
 import (
-	"bytes"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/images/initramfs"
 )
 
 // debianProbe runs beside Debian's installer, and changes nothing. Once the installer has saved the preseed's answers
@@ -24,6 +20,7 @@ const debianProbe = `#!/bin/sh
   until pidof choose-mirror && grep -q partman-auto/disk /var/lib/cdebconf/questions.dat; do sleep 2; done
   {
     echo "hostname: $(cat /etc/hostname)"
+    echo "console: $(cat /var/run/console-devices)"
     echo "DHCP client: [$(pidof udhcpc dhclient)]"
     ip -4 addr; ip route
     cat /etc/resolv.conf /etc/network/interfaces
@@ -35,9 +32,11 @@ const debianProbe = `#!/bin/sh
 
 // Debian's installer runs with the built-in preseed until it needs its mirror, which the rack does not have.
 // So it never loads its disk drivers, and the test reads the chosen disk from its debconf database.
+// The node's kernel_args move the installer to the serial console.
 func TestDebiansInstallerTakesItsSettingsFromAnInstall(t *testing.T) {
 	t.Parallel()
-	r := emptyRack(t, lab.Options{Disks: 2, MemoryMB: 1024})
+	r := emptyRack(t, lab.Options{Disks: 2, MemoryMB: 1024,
+		NodeConfig: map[string]any{"kernel_args": "no_timer_check console=ttyS0,115200"}})
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 
@@ -48,17 +47,8 @@ func TestDebiansInstallerTakesItsSettingsFromAnInstall(t *testing.T) {
 		state.Store("from " + req.RemoteAddr + "\n" + string(body))
 	})
 	server := r.serve(mux)
-	probe := initramfs.New()
-	probe.File("lib/debian-installer-startup.d/S99probe", 0o755, []byte(strings.Replace(debianProbe, "@URL@", server+"/state", 1)))
-	var archive bytes.Buffer
-	_, err := probe.WriteTo(&archive)
-	r.do(err)
-	probeFile := filepath.Join(t.TempDir(), "probe.cpio")
-	r.do(os.WriteFile(probeFile, archive.Bytes(), 0o600))
-
-	add := r.lpmos("profile", "add", "debian", "--from-debian", "--mirror", server+"/debian", "--initrd", probeFile)
-	add.Env = append(add.Env, "XDG_CACHE_HOME="+filepath.Join(repository(t), "build/cache"))
-	r.run(add)
+	probe := r.extraInitrd(map[string]string{startupScript: strings.Replace(debianProbe, "@URL@", server+"/state", 1)})
+	r.addDebianProfile("--from-debian", "--mirror", server+"/debian", "--initrd", probe)
 	r.declareStaticMachine(m, "deb-01", newKey(t))
 	r.run(r.lpmos("install", "deb-01", "--profile", "debian", "--confirm", "1"))
 	r.waitSerial(m.Name, "LPMOS: booting profile debian, once", 0)
@@ -68,6 +58,7 @@ func TestDebiansInstallerTakesItsSettingsFromAnInstall(t *testing.T) {
 	for _, want := range []string{
 		"from " + staticAddress + ":",
 		"hostname: deb-01\n",
+		"console: /dev/ttyS0 \n",
 		"DHCP client: []\n",
 		"inet " + staticAddress + "/24 ",
 		"default via " + staticGateway + " ",
