@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
 )
@@ -61,7 +60,7 @@ func TestDebiansInstallerEndsInALoginFromAMirrorWithUEFI(t *testing.T) {
 func newDebianRack(t *testing.T, firmware, bus string) *rack {
 	r := emptyRack(t, lab.Options{Firmware: []string{firmware}, Disks: 2, DiskBus: bus, DiskBytes: 4 << 30, MemoryMB: 1024,
 		NodeConfig: holdsUsedMachines})
-	r.silence = 10 * time.Minute // the installer is silent while it parses the preseed
+	r.silence = installerSilence
 	writeOldOS(t, r.state().Machines[0].Disks[0].Path, "data", 128<<20)
 	return r
 }

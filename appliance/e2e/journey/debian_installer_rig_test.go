@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/debian"
@@ -21,6 +22,9 @@ const startupScript = "lib/debian-installer-startup.d/S99probe"
 // screen can be read as text.
 const emulatedInstallerArgs = debian.InstallerArgs +
 	" fb=false --- no_timer_check norandmaps mitigations=off init_on_alloc=0 cryptomgr.notests"
+
+// installerSilence is longer than usual, because the installer writes nothing while it starts and parses the preseed.
+const installerSilence = 10 * time.Minute
 
 // debianMedia returns the directory that testdata/debian-installer/make-media has filled.
 func debianMedia(t *testing.T) string {

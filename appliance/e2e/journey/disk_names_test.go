@@ -3,6 +3,7 @@
 package journey
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -33,8 +34,7 @@ const udevReport = `d-i preseed/early_command string \
 
 // everyBus has a disk on each bus, with and without the ID from which udev makes a link in /dev/disk/by-id.
 var everyBus = []struct {
-	name   string
-	device string // as the agent's kernel calls it, if it has no serial number
+	name string
 	lab.Disk
 }{
 	{name: "SATA with a WWN", Disk: lab.Disk{Bus: "ahci", Serial: "SATA1", WWN: "0x5000c50077000101"}},
@@ -42,7 +42,7 @@ var everyBus = []struct {
 	{name: "virtio-scsi with a WWN", Disk: lab.Disk{Bus: "scsi", Serial: "SCSI1", WWN: "0x5000c50077000102"}},
 	{name: "virtio-scsi without a WWN", Disk: lab.Disk{Bus: "scsi", Serial: "SCSI2"}},
 	{name: "virtio-blk with a serial number", Disk: lab.Disk{Bus: "virtio", Serial: "VIRTIO1"}},
-	{name: "virtio-blk without a serial number", device: "/dev/vdb", Disk: lab.Disk{Bus: "virtio"}},
+	{name: "virtio-blk without a serial number", Disk: lab.Disk{Bus: "virtio"}},
 	{name: "NVMe with a WWN", Disk: lab.Disk{Bus: "nvme", Serial: "NVME1", Namespace: 1, WWN: "0x00a0750177000103"}},
 	{name: "NVMe without a WWN", Disk: lab.Disk{Bus: "nvme", Serial: "NVME2"}},
 }
@@ -57,20 +57,19 @@ func sizeOfDisk(slot int) int64 { return int64(slot+1) << 30 }
 func TestDiskNamesAreThoseOfUdev(t *testing.T) {
 	media := debianMedia(t)
 	r := emptyRack(t, lab.Options{MemoryMB: 1024})
+	r.silence = installerSilence
 	m := r.state().Machines[0]
 	var disks []lab.Disk
 	var served strings.Builder
-	install := []string{"install", "disks-01", "--profile", "debian", "--confirm", "1"}
 	for slot, d := range everyBus {
 		d.Path = filepath.Join(m.Dir, fmt.Sprintf("bus%d.raw", slot))
 		d.Bytes = sizeOfDisk(slot)
 		disks = append(disks, d.Disk)
-		variable, flag := "disk", "--disk"
+		variable := "disk"
 		if slot > 0 {
-			variable, flag = fmt.Sprint("disk", slot+1), "--also-disk"
+			variable = fmt.Sprint("disk", slot+1)
 		}
 		fmt.Fprintf(&served, "echo {{%[1]s_bytes}} served {{%[1]s}} {{%[1]s_key}}={{%[1]s_id}} >>/tmp/facts; ", variable)
-		install = append(install, flag, d.Serial+d.device)
 	}
 	r.do(r.c.SetDisks(r.ctx, m.Name, disks))
 	r.powerOn(m.Name)
@@ -84,7 +83,13 @@ func TestDiskNamesAreThoseOfUdev(t *testing.T) {
 	text := strings.NewReplacer("@URL@", server, "@COUNT@", fmt.Sprint(len(disks)), "@SERVED@", served.String()).Replace(udevReport)
 	r.do(os.WriteFile(preseed, []byte(text), 0o600))
 	r.addDebianProfile("--from-iso", filepath.Join(media, "dvd.iso"), "--answer", preseed, "--args", emulatedInstallerArgs)
-	r.run(r.lpmos("machine", "rename", r.machineOf(m.MAC).ID, "disks-01"))
+	found := r.machineOf(m.MAC)
+	install := []string{"install", found.Name, "--profile", "debian", "--confirm", fmt.Sprint(len(disks))}
+	flag := "--disk"
+	for _, d := range found.Inventory.Disks {
+		install = append(install, flag, cmp.Or(d.Serial, "/dev/disk/by-path/"+d.Path))
+		flag = "--also-disk"
+	}
 	r.run(r.lpmos(install...))
 	r.waitSerial(m.Name, "LPMOS: booting profile debian, once", 0)
 	r.await("the installer reports its disks", func() bool { return report.Load() != nil })
