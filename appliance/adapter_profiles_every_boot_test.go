@@ -40,7 +40,7 @@ func TestStallDetectionIsToldOfAnInstaller(t *testing.T) {
 	t.Parallel()
 	node := consensustest.Node(t)
 	consensustest.Propose[*fleet.Profile](t, node, fleet.PutProfile{Profile: fleet.Profile{Name: "d-i", Kind: fleet.ProfileScript, Erases: true,
-		Script: "#!ipxe\n", Answers: []fleet.AnswerFile{{Name: "preseed.cfg", Text: "{{up}}"}}}})
+		Script: "#!ipxe\nchain {{answers}}preseed.cfg\n", Answers: []fleet.AnswerFile{{Name: "preseed.cfg", Text: "{{up}}"}}}})
 	m := &fleet.Machine{WrittenBy: "d-i", LastBoot: &fleet.ProfileBoot{Profile: "d-i", Erases: true, MAC: profileMAC}}
 	node.View(func(s *fleet.State) {
 		got := installerOf(s, m, profileMAC)

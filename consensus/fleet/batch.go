@@ -198,6 +198,7 @@ func (s *State) putBatch(b *Batch, c Command) {
 		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome(s.level, approvedUntil))
 	}
 	s.batches[b.ID] = b
+	s.indexRollout(b)
 	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
 }
 
@@ -327,5 +328,6 @@ func (s *State) restoreBatch(b *Batch) error {
 	if b.Roll != nil && b.Roll.Awaited != nil && (b.Roll.Awaited.Place < 0 || b.Roll.Awaited.Place >= len(b.Items)) {
 		return fmt.Errorf("batch %.64q waits for a machine that is not in the batch", b.ID)
 	}
+	s.indexRollout(b)
 	return putOnce("batch", s.batches, b.ID, b)
 }

@@ -24,10 +24,18 @@ func (d DecideBatch) Spares(t *Task) bool {
 }
 
 // cancelBatch cancels every open task, running installs too, and ends the batch. If it spares any, the batch ends
-// when they do.
+// when they do. A rollout also waits for the machines that it has written, because they are down, and may have got
+// user data that fails. A second cancellation gives up on those.
 func (s *State) cancelBatch(b *Batch, d DecideBatch, c Command) *Batch {
+	followsWritten := s.level >= LevelEvidence && b.Roll != nil && !b.Roll.Cancelled
+	if followsWritten {
+		b.Roll.Cancelled = true
+	}
 	for i, item := range b.Items {
 		if s.level >= LevelHistory && d.Spares(s.tasks[item.TaskID]) {
+			continue
+		}
+		if followsWritten && b.Steps[i] == StepWritten {
 			continue
 		}
 		if b.Roll.isAt(i) {
@@ -41,6 +49,10 @@ func (s *State) cancelBatch(b *Batch, d DecideBatch, c Command) *Batch {
 		s.endRestartConsent(s.machines[item.MachineID], item.TaskID, c.At)
 	}
 	s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.cancelled"})
+	if followsWritten {
+		s.putBatch(b, c)
+		return b
+	}
 	return s.giveUp(b, c)
 }
 

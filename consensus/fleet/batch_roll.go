@@ -34,6 +34,9 @@ type Roll struct {
 	Turns []Turn `json:"turns"` // one for each item
 	// Paused is set by a user or by a failure. No further machine is shut down until a user resumes the rollout.
 	Paused bool `json:"paused,omitempty"`
+	// Cancelled says that it shuts no more machines down, and only follows those that it has begun to write. It needs
+	// LevelEvidence, and ends if one of its tasks is retried.
+	Cancelled bool `json:"cancelled,omitempty"`
 	// Stop is what blocks it. It is nil below LevelHosts.
 	Stop *RollStop `json:"stop,omitempty"`
 	// Awaited is a machine that holds up the next shutdown until it proves that it serves. It needs LevelDefaults.
@@ -89,6 +92,9 @@ func (r *Roll) isAt(place int) bool {
 	return r != nil && r.Turns[place].Stage != TurnWaiting && r.Turns[place].Stage != TurnOver
 }
 
+// isHalted reports whether the rollout is paused, or something blocks it.
+func (r *Roll) isHalted() bool { return r.Paused || r.Stop != nil }
+
 // followRoll moves the turns on with their tasks, and records a stop. It reports whether a new system has
 // yet to answer.
 func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
@@ -114,10 +120,22 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		case isRepaired || b.passesFirstBoot(i):
 			s.endTurn(b, i, c)
 		}
-		isProbing = isProbing || r.Turns[i].Stage == TurnProbing
+		isGivenUp := r.Cancelled && r.Turns[i].Late
+		isProbing = isProbing || (r.Turns[i].Stage == TurnProbing && !isGivenUp)
+	}
+	if r.Cancelled && s.hasRetries(b) {
+		r.Cancelled = false
 	}
 	s.followStop(b, c)
 	return isProbing
+}
+
+// hasRetries reports whether a task of a cancelled rollout is open again, and so may shut its machine down.
+func (s *State) hasRetries(b *Batch) bool {
+	return slices.ContainsFunc(b.Items, func(item BatchItem) bool {
+		t := s.tasks[item.TaskID]
+		return t != nil && t.Open() && !t.isWriting()
+	})
 }
 
 func (s *State) endTurn(b *Batch, place int, c Command) {
@@ -150,7 +168,7 @@ func (s *State) CheckRolls(m *Machine, t *Task) error {
 // steerRoll carries out BatchPause, BatchResume or BatchSkip.
 func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 	r := b.Roll
-	if r == nil || !b.FinishedAt.IsZero() {
+	if r == nil || r.Cancelled || !b.FinishedAt.IsZero() {
 		return nil, refuse(Conflict, "batch %s is not an active rollout, so it cannot be paused or resumed", b.ID)
 	}
 	if action != BatchPause && r.Unaccepted != nil {

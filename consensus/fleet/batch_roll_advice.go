@@ -132,7 +132,12 @@ func (s *State) RollAdvice(b *Batch, stop *RollStop) string {
 }
 
 func (s *State) correctionAdvice(b *Batch) string {
-	return "to correct the user data, run lpmos batch cancel " + b.ID + ", then " + s.CorrectionCommand(b)
+	cancel := "to correct the user data, run lpmos batch cancel " + b.ID
+	isWriting := func(item BatchItem) bool { return s.tasks[item.TaskID].isWriting() }
+	if slices.ContainsFunc(b.Items, isWriting) { // the next rollout could not take such a machine
+		cancel += ", then lpmos watch " + b.ID
+	}
+	return cancel + ", then " + s.CorrectionCommand(b)
 }
 
 // CorrectionCommand says how to repeat a cancelled batch with other user data. It spells out the command for a rollout

@@ -222,7 +222,7 @@ func TestTheStopOfARolloutFollowsItsMember(t *testing.T) {
 	wantSame(t, "stop", *b.Stopped(), RollStop{Cause: StopFailed, Machine: "renamed", Detail: diskBroke.Message})
 	r.answers(firstAdmin, steerRollout(BatchResume), "to continue: lpmos task retry b-0")
 	wantSame(t, "advice without a command", strings.HasPrefix(r.s.RollAdvice(b, &RollStop{Cause: StopSilent}), "fix that"), true)
-	r.must(DeleteTask{TaskID: "b-0"}, DeleteMachine{MachineID: "m0"}, steerRollout(BatchSkip))
+	r.must(DeleteTask{TaskID: "b-0"}, steerRollout(BatchSkip), DeleteMachine{MachineID: "m0"})
 	r.expect("", 1)
 }
 

@@ -284,7 +284,7 @@ func (s *State) missingProof(b *Batch, at time.Time) (stops, waits []RollStop) {
 	}
 	if limiter != nil && limiter != b {
 		held := s.stopAt(b, next[0], StopOtherRollout, limiter.ID)
-		if limiter.Roll.Paused || limiter.Roll.Stop != nil {
+		if limiter.Roll.isHalted() && !limiter.Roll.Cancelled {
 			return append(stops, held), nil
 		}
 		return stops, []RollStop{held}

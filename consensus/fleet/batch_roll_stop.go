@@ -157,7 +157,7 @@ func InServiceForRollout(s *State) map[string]*Batch {
 	rollouts := map[string]*Batch{}
 	for _, b := range s.Rolls() {
 		for i, item := range b.Items {
-			if b.Steps[i] == StepLeftOut || b.isSkipped(i) {
+			if b.Roll.Cancelled || b.Steps[i] == StepLeftOut || b.isSkipped(i) {
 				continue
 			}
 			needsRepair := s.whyDown(s.machines[item.MachineID]) != ""
@@ -182,6 +182,9 @@ func (b *Batch) isSkipped(place int) bool {
 
 // blockers lists the members that need attention before another machine is shut down.
 func (s *State) blockers(b *Batch, at time.Time) (stops []RollStop) {
+	if b.Roll.Cancelled {
+		return nil // no shutdown is left to hold up
+	}
 	add := func(place int, cause StopCause, detail string) {
 		if cause != "" {
 			stops = append(stops, s.stopAt(b, place, cause, detail))

@@ -160,6 +160,7 @@ func (s *State) takeDown(b *Batch, place int, c Command) {
 
 // exceedsAtATime reports whether the step would shut down a rollout's member while AtATime others are down. A turn
 // alone does not rule that out: a failed restart can be tried again hours later, by a retry or by new BMC settings.
+// A rollout that has stopped or was paused since the turn began has no room for any running machine.
 func (s *State) exceedsAtATime(m *Machine, step PowerStep) bool {
 	r, t := m.Power.Request, s.tasks[m.TaskID]
 	if s.level < LevelVerified || (step != PowerShutDown && step != PowerCut) {
@@ -170,6 +171,10 @@ func (s *State) exceedsAtATime(m *Machine, step PowerStep) bool {
 	}
 	before := *m
 	before.Power.Request = nil
+	own := s.batches[t.BatchID]
+	if s.level >= LevelEvidence && own.Roll.isHalted() && !s.gapOf(&before, own, own.Roll.RollPlan, Turn{}, s.now).isDown {
+		return true
+	}
 	if s.level >= LevelDefaults {
 		return slices.ContainsFunc(s.Rolls(), func(b *Batch) bool { return len(s.withinLimit(b, []*Machine{&before}, s.now)) == 0 })
 	}
@@ -199,7 +204,11 @@ func (s *State) postponeTurn(m *Machine, c Command) {
 	m.Power.setRequest(nil)
 	m.Power.Served = NeedKey{}
 	t.WaitsForTurn = true
-	t.log(c.At, "left running until its next turn, because other machines of the rollout are down")
+	why := "other machines of the rollout are down"
+	if s.level >= LevelEvidence && s.batches[t.BatchID].Roll.isHalted() {
+		why = "the rollout has stopped"
+	}
+	t.log(c.At, "left running until its next turn, because "+why)
 	s.putTask(t, EventStatus)
 }
 

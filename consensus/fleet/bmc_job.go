@@ -132,7 +132,7 @@ func (s *State) endJob(m *Machine, stage JobStage, c Command) {
 		j.Problem = ""
 	}
 	j.Stage, j.Deadline, j.Consent = stage, time.Time{}, Consent{}
-	m.callOffJobReboot()
+	s.callOffJobReboot(m)
 	s.recordJob(c, m, "bmc_job.ended", audit.Args{"failed": stage == JobFailed, "cancelled": stage == JobCancelled,
 		"done": stage == JobDone, "problem": j.Problem})
 }

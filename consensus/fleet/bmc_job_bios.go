@@ -125,19 +125,8 @@ func (s *State) CheckBIOSChange(machineID string, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	switch task := s.OpenTask(m); {
-	case m.Protected:
-		return refuse(Conflict, "machine %s is protected; to change its BIOS settings, first run lpmos machine unprotect %[1]s", m.Name)
-	case task != nil:
-		return refuse(Conflict, "machine %s has an open task; wait for it, or cancel it with lpmos task cancel %s", m.Name, task.ID)
-	case m.BMCJob.IsOpen() && m.BMCJob.RAID != nil:
-		return refuse(Conflict, "machine %s has an open RAID job; wait for it, or cancel it with lpmos machine cancel-job %[1]s", m.Name)
-	case m.installing(at):
-		return m.refuseInstalling()
-	case m.ApprovedErase(s.tasks[m.TaskID], at) != nil:
-		return refuse(Conflict, "machine %s will run an installer at its next boot; wait for that boot, or cancel it", m.Name)
-	case m.Power.Request.isSwitching():
-		return refuse(Conflict, "machine %s has a power action in progress; try again when it finishes", m.Name)
+	if s.level < LevelEvidence {
+		return s.checkBIOSChangeAtLevel11(m, at)
 	}
-	return nil
+	return s.Activities(m, at).Check(ActionBIOS)
 }

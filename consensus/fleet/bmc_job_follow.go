@@ -47,9 +47,9 @@ func (s *State) followBMCJob(old *Machine, c Command) {
 	case j.BIOS != nil && why == jobLostBMC:
 		j.Interruption = why
 		s.endJob(m, JobCancelled, c)
-	case j.BIOS != nil && why != "" && (j.Power != nil || m.awaitsJobReboot()):
+	case j.BIOS != nil && why != "" && (j.Power != nil || s.mayCallOffReboot(m)):
 		j.Interruption, j.Power, j.Stage, j.Deadline = why, nil, JobStaged, time.Time{}
-		m.callOffJobReboot()
+		s.callOffJobReboot(m)
 	case j.BIOS != nil && isPowerStep && m.Power.Request.IsForJob(): // the wait for its turn does not count
 		j.Deadline = c.At.Add(j.BIOS.Timeout)
 	default:
@@ -95,13 +95,18 @@ func recordsTakeover(c Command, m *Machine) bool {
 // IsForJob reports whether there is a request, and a BIOS job has made it.
 func (r *PowerRequest) IsForJob() bool { return r != nil && r.ForJob }
 
-// awaitsJobReboot reports whether a BIOS job's reboot is requested, and the BMC has not been told.
-func (m *Machine) awaitsJobReboot() bool {
-	return m.Power.Request.IsForJob() && m.Power.Request.Step == PowerCheck
+// mayCallOffReboot reports whether a BIOS job's reboot has steps left. If it has already shut the machine down,
+// bringBack starts that again.
+func (s *State) mayCallOffReboot(m *Machine) bool {
+	r := m.Power.Request
+	if s.level < LevelEvidence {
+		return r.IsForJob() && r.Step == PowerCheck
+	}
+	return r.IsForJob() && r.isSwitching()
 }
 
-func (m *Machine) callOffJobReboot() {
-	if m.awaitsJobReboot() {
+func (s *State) callOffJobReboot(m *Machine) {
+	if s.mayCallOffReboot(m) {
 		m.Power.setRequest(nil)
 	}
 }

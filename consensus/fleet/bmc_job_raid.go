@@ -63,18 +63,6 @@ func (m *Machine) predatesRAIDChange() bool {
 	return m.Installed == nil || m.Installed.At.Before(j.At) // an install has checked the inventory
 }
 
-// checkNoRAIDJob refuses other work on a machine whose volumes are being changed.
-func (m *Machine) checkNoRAIDJob() *Error {
-	switch j := m.BMCJob; {
-	case !j.HoldsMachine():
-		return nil
-	case j.Interruption != "":
-		return refuse(Conflict, "the BMC of machine %s may still hold a RAID job that would run at the next boot; wait until LPMOS has deleted it, "+
-			"or check the BMC's job queue and run lpmos machine cancel-job %[1]s --force", m.Name)
-	}
-	return refuse(Conflict, "machine %s has an open RAID job; wait for it, or cancel it with lpmos machine cancel-job %[1]s", m.Name)
-}
-
 // needOfRAIDJob is the network boot before the change, or the one after it.
 func (m *Machine) needOfRAIDJob() need {
 	j := m.BMCJob
@@ -197,27 +185,17 @@ type ApproveRAID struct {
 
 // CheckRAIDChange says why a machine's volumes must not be changed now.
 func (s *State) CheckRAIDChange(m *Machine, at time.Time) error {
-	switch j, t := m.BMCJob, s.OpenTask(m); {
-	case m.Membership != nil:
-		return refuse(Conflict, "machine %s is in pool %s, whose approval is bound to its disks; remove it first: lpmos pool set %[2]s --remove %[1]s", m.Name, m.Membership.Pool)
-	case t != nil:
-		return refuse(Conflict, "machine %s has an open task; wait for it, or cancel it with lpmos task cancel %s", m.Name, t.ID)
-	case j.IsOpen() && j.BIOS != nil:
-		return refuse(Conflict, "machine %s has pending BIOS changes; apply them first with lpmos machine bios --restart", m.Name)
-	case m.NextBoot != nil:
-		return refuse(Conflict, "machine %s is scheduled to boot profile %s; cancel that boot first: lpmos machine boot %[1]s --cancel", m.Name, m.NextBoot.Profile)
-	case m.installing(at):
-		return m.refuseInstalling()
-	case !m.HasBMC() || !m.Power.Verified:
-		return refuse(Conflict, "machine %s has no verified BMC; check it with lpmos machine bmc %[1]s", m.Name)
+	if s.level < LevelEvidence {
+		return s.checkRAIDChangeAtLevel11(m, at)
 	}
-	if err := cmp.Or(m.CheckIdentity(), erasable(m, "approved for")); err != nil {
-		return err
+	if !m.HasBMC() || !m.Power.Verified {
+		return m.errNoVerifiedBMC()
 	}
-	if m.Power.Request.isSwitching() {
-		return refuse(Conflict, "machine %s has a power action in progress; try again when it finishes", m.Name)
-	}
-	return nil
+	return s.Activities(m, at).Check(ActionRAID)
+}
+
+func (m *Machine) errNoVerifiedBMC() error {
+	return refuse(Conflict, "machine %s has no verified BMC; check it with lpmos machine bmc %[1]s", m.Name)
 }
 
 // RAIDAtStake is the number of plans that count toward the cap. As in a batch, all that wait for a second approver do.

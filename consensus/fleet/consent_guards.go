@@ -112,24 +112,18 @@ func (m *Machine) CheckIdentity() error {
 	return refuse(Conflict, "machine %s has an ID conflict; resolve it first: %s", m.Name, DisplayText(m.IDConflict))
 }
 
-func notPutAside(_ *State, a *candidate) error { return erasable(a.machine, "approved for") }
+func notPutAside(s *State, a *candidate) error { return s.erasable(a.machine, "approved for") }
 
 // erasable refuses a machine that people have put aside, or whose volumes are changing. It gets no task either, since it would
 // netboot and wait for an approval that nobody can give. m may be nil.
-func erasable(m *Machine, done string) error {
-	if m == nil {
+func (s *State) erasable(m *Machine, done string) error {
+	switch {
+	case m == nil:
 		return nil
+	case s.level < LevelEvidence:
+		return erasableAtLevel11(m, done)
 	}
-	if m.Protected {
-		return refuse(Conflict, "machine %s is protected, so nothing can be %s it; an admin can unprotect it: lpmos machine unprotect %s", m.Name, done, m.Name)
-	}
-	if m.OutOfService != "" {
-		return refuse(Conflict, "machine %s is out of service (%s), so nothing can be %s it; put it back in service first", m.Name, m.OutOfService, done)
-	}
-	if err := m.checkNoRAIDJob(); err != nil {
-		return err
-	}
-	return nil
+	return s.Activities(m, s.now).Check(ActionApprove)
 }
 
 // disksAreCounted keeps the number that was typed for a batch true.

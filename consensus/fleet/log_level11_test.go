@@ -92,7 +92,8 @@ func (w logWriter) installs(id, image string) {
 // reviewed adds a plan for each machine. Each replaces the machine's unapproved task, if any.
 func (w logWriter) reviewed(b CreateBatch, ids ...string) CreateBatch {
 	w.t.Helper()
-	b.Settings.Image, b.Confirm = "debian-12", len(ids)
+	b.Settings.Image = cmp.Or(b.Settings.Image, "debian-12")
+	b.Confirm = len(ids)
 	for _, id := range ids {
 		p := BatchPlan{MachineID: id, TaskID: b.ID + "-" + id, PhoneToken: b.ID + "-token-" + id, HasData: true}
 		if t := w.s.Replaceable(w.machine(id)); t != nil {

@@ -1,11 +1,34 @@
 package fleet
 
-import "github.com/lpmos/lpmos/agent/wire"
+import (
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
 
 // level12InLog gives a value to each field that LevelEvidence has added, as level11InLog does for its level.
 func level12InLog(w logWriter) {
 	volumeGroupsInLog(w)
 	unnamedDiskInLog(w)
+	cancelledRolloutInLog(w)
+}
+
+// cancelledRolloutInLog leaves a cancelled rollout that waits for the machine that it has written.
+func cancelledRolloutInLog(w logWriter) {
+	written, waiting := w.newMachine(903), w.newMachine(904)
+	plan := RollPlan{AtATime: 1, Patience: time.Minute, Life: rolloutLife}
+	reporting := imageWithFacts()
+	reporting.Image.Name = "reporting"
+	reporting.Image.Digest = strings.Repeat("12", 32)
+	w.changes(reporting)
+	rollout := CreateBatch{ID: "ended", Settings: Settings{Image: "reporting"}, Roll: &plan}
+	w.changes(w.reviewed(rollout, written, waiting), BeginRound{"ended"})
+	task := "ended-" + written
+	w.changes(w.start(task), w.advance(task, wire.StageConfiguring, 95), w.finish(task, nil))
+	w.refuses(Origin{}, DeleteMachine{MachineID: written}, "rollout ended")
+	w.changes(DecideBatch{ID: "ended", Action: BatchCancel})
+	wantSame(w.t, "step after the cancellation", w.s.Batch("ended").Steps[0], StepWritten)
 }
 
 func volumeGroupsInLog(w logWriter) {

@@ -341,36 +341,6 @@ func hostnameFrom(text string) string {
 	return ""
 }
 
-// Actions a person may take on a machine now, given its latest task.
-func (m *Machine) Actions(t *Task) (can []string) {
-	if m.Held != nil {
-		can = append(can, "release")
-	}
-	switch {
-	case m.IDConflict != "":
-		can = append(can, "resolve")
-	case t != nil && t.Open(), m.Protected, m.OutOfService != "", m.BMCJob.HoldsMachine():
-	default:
-		can = append(can, "install")
-	}
-	switch {
-	case m.NextBoot != nil:
-		can = append(can, "cancel_boot")
-	case m.IDConflict == "" && len(m.IDs.MACs) > 0 && (t == nil || !t.Open()):
-		can = append(can, "boot")
-	}
-	if m.Protected {
-		return append(can, "unprotect")
-	}
-	if m.EveryBoot != nil {
-		can = append(can, "end_every_boot")
-	}
-	if m.Membership == nil && (t == nil || !t.Open() || m.IDConflict != "") {
-		can = append(can, "forget")
-	}
-	return append(can, "protect")
-}
-
 // OldAgentWaits reports whether the plan would be carried out by an agent that has been waiting since
 // before the upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
 func (m *Machine) OldAgentWaits() bool {

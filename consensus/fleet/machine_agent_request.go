@@ -98,7 +98,7 @@ func (s *State) CheckAgentRequest(m *Machine) error {
 		return refuse(Conflict, "machine %s network booted %d times, but the agent never reported; to try again, run lpmos machine resolve %[1]s",
 			m.Name, maxNetboots)
 	}
-	return erasable(m, "approved for")
+	return s.erasable(m, "approved for")
 }
 
 // IsAgentRequested reports whether an AgentRequest applies to the machine now.

@@ -140,8 +140,10 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		return r
 	}
 	// With other ids, the hardware would report as a new machine, which is not protected.
-	if m.Protected && !slices.Equal(slices.Sorted(slices.Values(m.IDs.all())), slices.Sorted(slices.Values(old.IDs.all()))) {
-		r.Refusal = refuse(Conflict, "machine %s is protected, so its MACs and serial cannot be changed; an admin can unprotect it: lpmos machine unprotect %[1]s", m.Name)
+	if !slices.Equal(slices.Sorted(slices.Values(m.IDs.all())), slices.Sorted(slices.Values(old.IDs.all()))) {
+		r.Refusal = s.Activities(old, at).refusal(ActionChangeIDs)
+	}
+	if r.Refusal != nil {
 		return r
 	}
 	if r.Refusal = cmp.Or(s.setName(&m, e, &r), m.setRecord(e), m.checkIPv6()); r.Refusal != nil {
@@ -193,11 +195,14 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 
 // adoptRunning protects a machine. Unlike ProtectMachine it calls nothing off, since a list may name one by mistake.
 func (s *State) adoptRunning(m *Machine, r *EditResult) *Error {
+	activities := s.Activities(m, time.Time{})
 	switch {
 	case len(m.IDs.MACs) == 0:
 		return invalid("macs", "a MAC address is required to recognize a running server when it network boots")
-	case s.OpenTask(m) != nil || m.NextBoot != nil || slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return s.TaskForMAC(mac) != nil }):
-		return refuse(Conflict, "machine %s has an open task or boot request; cancel it before adopting the machine", m.Name)
+	case !activities.Allow(ActionAdopt):
+		return activities.refusal(ActionAdopt)
+	case slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return s.TaskForMAC(mac) != nil }):
+		return refuse(Conflict, "machine %s has an open task for one of its MACs; cancel it before adopting the machine", m.Name)
 	}
 	if !m.BootsByVirtualMedia() {
 		m.BootsBy = bootsByDisk

@@ -111,6 +111,7 @@ func (s *State) afterTake(old *Machine, n *NextBoot, p *Profile, mac string, c C
 	}
 	if s.planSays(n.Plan, planning.InstallerChoosesDisk) {
 		taken.Unchosen = len(written)
+		s.doubtBlankDisks(&m, written)
 	}
 	if s.level >= LevelHistory { // a data disk that the installer may have spared must not look like its OS
 		written = written[:len(written)-taken.Unchosen]
@@ -124,6 +125,15 @@ func (s *State) afterTake(old *Machine, n *NextBoot, p *Profile, mac string, c C
 		s.setInventory(&m, withContents(withoutHostStorage(m.Inventory), disk.DiskID, wire.Contents{Table: "gpt", OS: p.planName()}))
 	}
 	return &m
+}
+
+// doubtBlankDisks records that any of the disks may now hold an OS, so that none can be erased as a blank one.
+func (s *State) doubtBlankDisks(m *Machine, disks []wire.PlanDisk) {
+	for _, disk := range disks {
+		if disk.Contents.Blank() {
+			s.setInventory(m, withContents(m.Inventory, disk.DiskID, wire.Contents{Signatures: []string{wire.UnknownData}}))
+		}
+	}
 }
 
 func (s *State) recordTake(c Command, m *Machine, n *NextBoot) {

@@ -210,6 +210,30 @@ func (n *NextBoot) requested(tokenOwner string) audit.Fact {
 		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed(), "over_cap": n.Approval.liftedCap()}}
 }
 
+func (s *State) checkFreeToBoot(m *Machine, p *Profile) error {
+	if s.level < LevelEvidence {
+		return s.checkBootAtLevel11(m, p)
+	}
+	activities := s.Activities(m, s.now)
+	if p.Kind == ProfileAgent { // its report fails the task, which can then be retried
+		activities = activities.Without(ActivityInstaller)
+	}
+	err := activities.Check(ActionBoot)
+	switch {
+	case err != nil:
+		return err
+	case len(m.IDs.MACs) == 0:
+		return m.errNoMAC()
+	case p.Erases:
+		return activities.Check(ActionApprove)
+	}
+	return nil
+}
+
+func (m *Machine) errNoMAC() error {
+	return refuse(Conflict, "machine %s has no MAC address yet; add a MAC address, or network boot the machine once", m.Name)
+}
+
 // CheckBoot says why the machine cannot be asked to boot the profile now.
 func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 	p := s.Profile(profile)
@@ -220,20 +244,8 @@ func (s *State) CheckBoot(m *Machine, profile string) (*Profile, error) {
 		}
 		return nil, refuse(NotFound, "profile %.64s not found; available profiles: %s", profile, strings.Join(have, ", "))
 	}
-	switch t := s.tasks[m.TaskID]; {
-	case m.IDConflict != "":
-		return nil, m.CheckIdentity()
-	case m.BMCJob.HoldsMachine():
-		return nil, m.checkNoRAIDJob()
-	case t.InstallerRuns() && p.Kind == ProfileAgent: // its report fails the task, which can then be retried
-	case t != nil && t.Open():
-		return nil, refuse(Conflict, "machine %s has open task %s (%s); cancel it first", m.Name, t.ID, t.Status)
-	case len(m.IDs.MACs) == 0:
-		return nil, refuse(Conflict, "machine %s has no MAC address yet; add a MAC address, or network boot the machine once", m.Name)
-	case p.Erases && m.OutOfService != "":
-		return nil, refuse(Conflict, "machine %s is out of service (%s), so it cannot boot a profile that erases disks; put it back in service first", m.Name, m.OutOfService)
-	case p.Erases && m.Protected:
-		return nil, refuse(Conflict, "machine %s is protected, so it cannot boot a profile that erases disks; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+	if err := s.checkFreeToBoot(m, p); err != nil {
+		return nil, err
 	}
 	if p.Kind == ProfileLoader {
 		return nil, refuse(Conflict, "%s is a Secure Boot bootloader, not a boot profile", p.Name)

@@ -147,9 +147,9 @@ func TestAHalfWrittenMachineKeepsItsRelayUntilItsTaskIsDeleted(t *testing.T) {
 		r.refused(Conflict, drop)
 		r.must(CancelTask{TaskID: "t1"})
 		r.refused(Conflict, drop)
-		r.must(DeleteTask{TaskID: "t1"}, drop)
+		r.must(DeleteTask{TaskID: "t1"}, DecideBatch{ID: "b", Action: BatchCancel}, drop)
 
-		startWithRelayedInstall(t).must(drop)
+		startWithRelayedInstall(t).must(DecideBatch{ID: "b", Action: BatchCancel}, drop)
 	}
 }
 

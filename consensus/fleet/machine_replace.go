@@ -50,10 +50,8 @@ func (s *State) PlanReplacement(b ReplaceMachine) (*Replacement, error) {
 	case spare.IsAdopted():
 		return nil, refuse(Conflict, "machine %s is an adopted server, so it may be in use; if it is a spare, "+
 			"first run lpmos machine set %[1]s --boots-by network", spare.Name)
-	case spare.NextBoot != nil:
-		return nil, refuse(Conflict, "machine %s has a pending boot of profile %s; cancel it first", spare.Name, spare.NextBoot.Profile)
 	}
-	if err := cmp.Or(s.checkSwappable(old), s.checkSwappable(spare), spare.CheckIdentity(), s.CheckForget(old)); err != nil {
+	if err := cmp.Or(s.checkFreeToSwap(old, spare), s.checkNoReservation(old), s.checkNoReservation(spare)); err != nil {
 		return nil, err
 	}
 	r := &Replacement{Old: old, Spare: spare, After: new(*spare)}
@@ -84,19 +82,14 @@ func (s *State) PlanReplacement(b ReplaceMachine) (*Replacement, error) {
 	return r, nil
 }
 
-// checkSwappable refuses a machine that cannot be on either side of a replacement.
-func (s *State) checkSwappable(m *Machine) error {
-	t := s.OpenTask(m)
-	switch {
-	case m.Protected:
-		return refuse(Conflict, "machine %s is protected; an admin can unprotect it: lpmos machine unprotect %[1]s", m.Name)
-	case m.Membership != nil:
-		return refuse(Conflict, "%s", m.inPoolText())
-	case t != nil:
-		return refuse(Conflict, "machine %s has an open task; cancel it first: lpmos task cancel %s", m.Name, t.ID)
-	case m.BMCJob.IsOpen():
-		return refuse(Conflict, "machine %s has an open BMC job; wait for it, or run lpmos machine cancel-job %[1]s", m.Name)
+func (s *State) checkFreeToSwap(old, spare *Machine) error {
+	if s.level < LevelEvidence {
+		return s.checkFreeToSwapAtLevel11(old, spare)
 	}
+	return cmp.Or(s.CheckForget(old), s.Activities(spare, s.now).Check(ActionBeSpare))
+}
+
+func (s *State) checkNoReservation(m *Machine) error {
 	for _, mac := range slices.Sorted(maps.Keys(m.Reserved)) {
 		node := m.Reserved[mac].NodeID
 		if s.nodes[node] != nil { // its configuration overrides the records, so it would undo the move

@@ -300,9 +300,9 @@ func TestReplacementRefusals(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"m1", "m2"} {
 		for reason, prepare := range map[string]func(*rig, *Machine){
-			"protected": func(r *rig, _ *Machine) { r.must(ProtectMachine{MachineID: id, Protected: true}) },
-			"in pool":   func(_ *rig, m *Machine) { m.Membership = &Membership{Pool: "lab"} },
-			"BMC job":   func(_ *rig, m *Machine) { m.BMCJob = &BMCJob{Stage: JobStaged} },
+			"protected":  func(r *rig, _ *Machine) { r.must(ProtectMachine{MachineID: id, Protected: true}) },
+			"in pool":    func(_ *rig, m *Machine) { m.Membership = &Membership{Pool: "lab"} },
+			"cancel-job": func(_ *rig, m *Machine) { m.BMCJob = &BMCJob{Stage: JobStaged} },
 			"open task": func(r *rig, m *Machine) {
 				task := create("t2")
 				task.TargetMAC, task.Spec.Hostname = m.AgentMAC, ""

@@ -306,22 +306,10 @@ func (b ServeBoot) apply(s *State, c Command) (any, error) {
 
 // CheckForget says why the machine cannot be deleted.
 func (s *State) CheckForget(m *Machine) error {
-	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
-		return refuse(Conflict, "machine %s has open task %s; cancel it first", m.Name, t.ID)
+	if s.level < LevelEvidence {
+		return s.checkForgetAtLevel11(m)
 	}
-	if err := m.checkNoRAIDJob(); err != nil {
-		return err
-	}
-	if m.Protected {
-		return refuse(Conflict, "cannot forget machine %s because it is protected; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
-	}
-	if m.Membership != nil {
-		return refuse(Conflict, "%s", m.inPoolText())
-	}
-	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
-		return refuse(Conflict, "machine %s has a power action in progress (%s) and could be left powered off; try again when the action finishes", m.Name, m.Power.Request.Step)
-	}
-	return s.checkRelayUnneeded(m)
+	return s.Activities(m, s.now).Check(ActionForget)
 }
 
 func (b DeleteMachine) apply(s *State, c Command) (any, error) {

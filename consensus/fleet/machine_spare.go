@@ -1,6 +1,9 @@
 package fleet
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // Spare names the machine that a command of a bulk action must leave alone if it is out of service. The proposing node
 // may be behind, so the rule checks that again. The zero value spares nothing.
@@ -14,13 +17,15 @@ const sparedField = "spare"
 
 // Why says why the machine is spared, or is empty.
 func (spare Spare) Why(m *Machine) string {
-	switch {
-	case m == nil, m.ID != spare.MachineID:
+	if m == nil || m.ID != spare.MachineID {
 		return ""
-	case m.OutOfService != "":
-		return "the machine is out of service: " + m.OutOfService
-	case m.Protected && spare.IfProtected:
-		return "the machine is protected"
+	}
+	activities := ActivitiesOf(m, nil, "", time.Time{})
+	if !spare.IfProtected {
+		activities = activities.Without(ActivityProtected)
+	}
+	if why := activities.WhyNot(ActionBulk); why != "" {
+		return "the machine " + why
 	}
 	return ""
 }

@@ -119,20 +119,15 @@ func (s *State) ApplyLocally(machineID string, p Power, c Command) (*Machine, er
 // cannot know whether an approved install has started, so that counts too. t is the machine's task, or nil.
 func (m *Machine) CheckNotWritten(t *Task, at time.Time) error {
 	const wait = "emergency access is blocked for this machine until the site reconnects"
-	approved := t != nil && t.Status == wire.StatusApproved && t.Approval != nil && !t.Approval.Lapsed(at)
+	activities := ActivitiesOf(m, t, "", at)
+	activity, isBlocked := activities.blocker(ActionEmergency)
 	switch {
-	case t.IsErasing():
-		return refuse(Conflict, "machine %s is erasing its disks for task %s; %s", m.Name, t.ID, wait)
-	case t != nil && t.Status == wire.StatusInstalling:
-		return refuse(Conflict, "machine %s is writing its disk for task %s; %s", m.Name, t.ID, wait)
-	case m.installing(at):
-		return refuse(Conflict, "machine %s may still be installing from profile %s; %s", m.Name, m.LastBoot.Profile, wait)
-	case m.BMCJob.HoldsMachine():
-		return refuse(Conflict, "machine %s has an approved RAID change, which its BMC may hold; %s", m.Name, wait)
-	case approved, m.ApprovedErase(nil, at) != nil:
+	case !isBlocked:
+		return nil
+	case activity == ActivityApprovedTask, activity == ActivityErasingBoot:
 		return refuse(Conflict, "machine %s has an approved install or erase, which may have started; %s or the approval expires", m.Name, wait)
 	}
-	return nil
+	return refuse(Conflict, "machine %s %s; %s", m.Name, activities.WhyNot(ActionEmergency), wait)
 }
 
 // CheckEmergencyRescue says why the machine, which is not being written, cannot boot the rescue system without quorum.

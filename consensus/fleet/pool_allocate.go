@@ -66,17 +66,12 @@ func (m *Machine) OwnName() string {
 
 // CheckHandOut says why a member that nobody holds or returns cannot be handed out. t is its latest task, or nil.
 func (m *Machine) CheckHandOut(t *Task) error {
+	busy := ActivitiesOf(m, t, "", time.Time{}).WhyNot(ActionHandOut)
 	switch {
 	case m.NeedsPoolApproval():
 		return refuse(Conflict, "its disks require admin approval: lpmos pool approve %s", m.Membership.Pool)
-	case m.Protected:
-		return refuse(Conflict, "it is protected")
-	case m.OutOfService != "":
-		return refuse(Conflict, "it is out of service")
-	case m.IDConflict != "":
-		return refuse(Conflict, "it has an ID conflict")
-	case t != nil && t.Open(), m.NextBoot != nil, m.EveryBoot != nil:
-		return refuse(Conflict, "it has an open task or boot request")
+	case busy != "":
+		return refuse(Conflict, "it %s", busy)
 	case m.HoldersData || m.IsUsed():
 		return refuse(Conflict, "its disks may have been written to; an admin can erase it with lpmos machine return")
 	}

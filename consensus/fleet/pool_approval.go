@@ -98,7 +98,7 @@ func (s *State) CheckMember(m *Machine) error {
 	if !isOwn {
 		return s.errBusy(m.Name, t)
 	}
-	return cmp.Or(m.CheckIdentity(), erasable(m, "approved for"))
+	return cmp.Or(m.CheckIdentity(), s.erasable(m, "approved for"))
 }
 
 func (b ApprovePool) askForPlans(s *State, _ Command) {

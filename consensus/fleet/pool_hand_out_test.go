@@ -20,8 +20,8 @@ func TestOnlyAnIdleUnusedMemberIsAllocated(t *testing.T) {
 		"protected":      {"protected", func(m *Machine) { m.Protected = true }},
 		"out of service": {"out of service", func(m *Machine) { m.OutOfService = "fan" }},
 		"ID conflict":    {"ID conflict", func(m *Machine) { m.IDConflict = "a twin" }},
-		"one-time boot":  {"open task or boot request", func(m *Machine) { m.NextBoot = &NextBoot{} }},
-		"every boot":     {"open task or boot request", func(m *Machine) { m.EveryBoot = &EveryBoot{} }},
+		"one-time boot":  {"is scheduled to boot", func(m *Machine) { m.NextBoot = &NextBoot{} }},
+		"every boot":     {"every time", func(m *Machine) { m.EveryBoot = &EveryBoot{} }},
 		"holder's data":  {"written", func(m *Machine) { m.HoldersData = true }},
 		"installed":      {"written", func(m *Machine) { m.Installed = &Installed{} }},
 		"half installed": {"written", func(m *Machine) { m.Unfinished = true }},
@@ -34,7 +34,7 @@ func TestOnlyAnIdleUnusedMemberIsAllocated(t *testing.T) {
 		r.refused(Conflict, allocation("a1", time.Time{}))
 	}
 	m := memberIn(t, PoolFree).machine("m1")
-	wantReason(t, "open task", m.CheckHandOut(&Task{Status: wire.StatusReady}), "open task or boot request")
+	wantReason(t, "open task", m.CheckHandOut(&Task{Status: wire.StatusReady}), "has open task")
 	wantReason(t, "finished task", m.CheckHandOut(&Task{Status: wire.StatusCancelled}), "")
 
 	readOnly, remote := withDebian(sda()), withDebian(offering("LUN", wire.EraseOffer{Remote: true}))

@@ -49,7 +49,7 @@ func (m *Machine) checkNotProtected() error {
 	if !m.Protected {
 		return nil
 	}
-	return erasable(m, "erased on")
+	return erasableAtLevel11(m, "erased on")
 }
 
 // beginReturn ends all that was asked for the machine, and gives it its own name.

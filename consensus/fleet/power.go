@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
@@ -224,33 +223,6 @@ func (m *Machine) HasBMC() bool { return m.BMC != "" && !strings.EqualFold(m.BMC
 
 // IsOff reports whether the machine is known to be off.
 func (m *Machine) IsOff() bool { return m.Power.State == PowerOff }
-
-// PowerActions are what a person may do with the machine's power and console, given its latest task.
-func (m *Machine) PowerActions(t *Task) (can []string) {
-	if m.BMC != "" && m.Power.State != PowerOn {
-		can = append(can, "power_on")
-	}
-	writing := t != nil && t.Status == wire.StatusInstalling
-	if m.HasBMC() && !m.IsOff() && !writing {
-		can = append(can, "power_off", "power_cycle")
-	}
-	if m.HasBMC() {
-		can = append(can, "identify")
-	}
-	if m.BMC == "" && m.ClaimedBMC() != "" {
-		can = append(can, "confirm_bmc")
-	}
-	if m.HasNewCertificate() {
-		can = append(can, "trust_certificates")
-	}
-	if m.mayNeedAccount() {
-		can = append(can, "create_bmc_account")
-	}
-	if m.HasBMC() || !m.Expected() {
-		can = append(can, "console")
-	}
-	return can
-}
 
 // SwitchedMachines returns the machines that have a BMC or Wake-on-LAN.
 func (s *State) SwitchedMachines() []*Machine { return s.lookUp(keySwitched, "") }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
@@ -209,8 +208,10 @@ func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Er
 		return refuse(Conflict, "machine %s has no BMC; use its power button, or ask an admin to add the BMC: lpmos machine bmc %[1]s ADDRESS", m.Name)
 	case !m.HasBMC() && r.Action != PowerOn:
 		return refuse(Conflict, "machine %s uses Wake-on-LAN, which can only power it on", m.Name)
-	case r.starts() && m.BMCJob.MayBeStaged():
+	case r.starts() && s.level < LevelEvidence && m.BMCJob.MayBeStaged():
 		return m.checkNoRAIDJob()
+	case r.starts() && s.level >= LevelEvidence && !s.Activities(m, at).Allow(ActionPowerOn):
+		return s.Activities(m, at).refusal(ActionPowerOn)
 	case r.cuts():
 		return s.checkCut(m, r, at)
 	}
@@ -219,19 +220,27 @@ func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Er
 
 // checkCut says why a machine must not be switched off now.
 func (s *State) checkCut(m *Machine, r *PowerRequest, at time.Time) *Error {
-	switch t := s.tasks[m.TaskID]; {
-	case t.IsErasing() && !r.Netboot:
-		return refuse(Conflict, "machine %s is erasing its disks; wait for task %s, or cancel it first. If the machine hangs, restart it and the erase goes on: lpmos machine power %[1]s restart --netboot", m.Name, t.ID)
-	case t != nil && t.Status == wire.StatusInstalling && !t.IsErasing():
-		return refuse(Conflict, "machine %s is writing its disk; wait for task %s, or cancel it first", m.Name, t.ID)
-	case m.installing(at):
-		return refuse(Conflict, "%v", m.refuseInstalling())
+	if err := s.checkNotWriting(m, r, at); err != nil {
+		return err
+	}
+	switch {
 	case m.Protected && !r.ByAdmin:
 		return refuse(Conflict, "machine %s is protected, so only an admin can power it off or cycle it", m.Name)
 	case r.CutBarred:
 		return refuse(Conflict, "machine %s was protected after that was asked for; power it off or cycle it again, if that is still wanted", m.Name)
 	}
 	return nil
+}
+
+func (s *State) checkNotWriting(m *Machine, r *PowerRequest, at time.Time) *Error {
+	if s.level < LevelEvidence {
+		return s.checkNotWritingAtLevel11(m, r, at)
+	}
+	activities := s.Activities(m, at)
+	if r.Netboot { // the agent resumes the erase
+		activities = activities.Without(ActivityErasing)
+	}
+	return activities.refusal(ActionPowerOff)
 }
 
 // checkPowerStays is the other half of checkCut: nothing starts on a machine that is being switched off.

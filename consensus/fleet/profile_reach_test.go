@@ -116,6 +116,12 @@ func TestWhatEachInstallerDoesToOtherDisks(t *testing.T) {
 			[]string{"A", "A", "A", "A", "A"}},
 		"a cache": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", "bcache"), storageDisk("C", "xfs")},
 			[]string{"A B", "A", "A", "A", "A"}},
+		"a group on a cached disk and another": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", "bcache"), storageDisk("C", wide), storageDisk("D", ceph)},
+			[]string{"A B C", "A", "A", "A", "A"}},
+		"a group on this disk and a cached one": {[]wire.Disk{storageDisk("A", wide), storageDisk("B", "bcache"), storageDisk("D", ceph)},
+			[]string{"A B", group, "A", "A", "A"}},
+		"a whole group beside a cache": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", wide), storageDisk("C", wide)},
+			[]string{"A", "A", "A", "A", "A"}},
 		"firmware RAID": {[]wire.Disk{storageDisk("A", "isw-raid"), storageDisk("B", "isw-raid")},
 			[]string{firmware, "A B", firmware, firmware, "A B"}},
 	} {
@@ -197,6 +203,9 @@ func TestNoOSIsRecordedOnADiskThatTheInstallerWasNotGiven(t *testing.T) {
 	hasOS := slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return d.Contents.OS != "" })
 	if m.Installed.Disk.Known() || len(m.InstallerDisks) > 0 || hasOS {
 		t.Errorf("got the OS on %q and %v, and disks %+v; want it on none", m.Installed.Disk, m.InstallerDisks, m.Inventory.Disks)
+	}
+	if slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return d.Contents.Blank() }) {
+		t.Errorf("got disks %+v, want none that still counts as blank", m.Inventory.Disks)
 	}
 	r.bootsAt(BootLocal)
 	if unread := m.UnreadInstallerDisks(r.task("t1").Plan); len(unread) != 2 {

@@ -106,7 +106,7 @@ func (b TakeBoot) startInstaller(s *State, old *Machine, c Command) (*Machine, e
 	case !n.Ready(c.At):
 		return nil, refuse(Precondition, "the disks on machine %s were not verified against the approved plan within the last %s", old.Name, plain.Minutes(diskCheckLife))
 	}
-	if err := cmp.Or(old.CheckIdentity(), checkAllowed(t.Spec.Settings, old), old.checkPowerStays()); err != nil {
+	if err := cmp.Or(old.CheckIdentity(), s.checkAllowed(t.Spec.Settings, old), old.checkPowerStays()); err != nil {
 		return nil, err
 	}
 	s.noteEncryption(t, old)

@@ -32,11 +32,11 @@ func SpecOf(set Settings) Spec {
 }
 
 // checkAllowed refuses the work on a machine that is protected or out of service. m may be nil.
-func checkAllowed(set Settings, m *Machine) error {
+func (s *State) checkAllowed(set Settings, m *Machine) error {
 	if set.OnlyErases() {
-		return erasable(m, "erased on")
+		return s.erasable(m, "erased on")
 	}
-	return erasable(m, "installed on")
+	return s.erasable(m, "installed on")
 }
 
 // settingsAtLevel drops what the nodes of a lower level do not read.

@@ -84,6 +84,8 @@ type State struct {
 
 	leasedTo map[string][]string // MAC → the sorted addresses of its long leases
 
+	rolloutPlaces map[string]map[string]int // unfinished rollout → machine → its place
+
 	byCertified map[string][]*EraseCertificate // by any id of the machine or of an erased disk
 
 	events []Event   // of the entry being applied

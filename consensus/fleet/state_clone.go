@@ -25,6 +25,7 @@ func (s *State) detach() {
 	s.ordered = slices.Clone(s.ordered)
 	s.byKey = ownLists(s.byKey)
 	s.leasedTo = ownMap(s.leasedTo)
+	s.rolloutPlaces = ownMap(s.rolloutPlaces)
 	s.byCertified = ownMap(s.byCertified)
 }
 

@@ -129,7 +129,7 @@ func (t *Task) underWay() bool {
 	return t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling
 }
 
-// Actions lists what a person may do with the task now, so that clients need no rules.
+// Actions lists what a person may do with a task in this state. Activities.OfferedForTask also considers its machine.
 func (t *Task) Actions() []string {
 	if t.Redacted {
 		return []string{"delete"}

@@ -55,7 +55,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 		return nil, refuse(Conflict, "the approval of task %s has expired; approve it again", t.ID)
 	}
 	m := *s.machines[t.MachineID]
-	if err := checkAllowed(t.Spec.Settings, &m); err != nil {
+	if err := s.checkAllowed(t.Spec.Settings, &m); err != nil {
 		return nil, err
 	}
 	t.Restart = t.Restart || b.Restart
@@ -88,7 +88,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "task %s is %s; a rescan is possible only while the task is waiting for approval", t.ID, t.Status)
 	}
 	m := *s.machines[t.MachineID]
-	if err := checkAllowed(t.Spec.Settings, &m); err != nil {
+	if err := s.checkAllowed(t.Spec.Settings, &m); err != nil {
 		return nil, err
 	}
 	if m.RunsAgent() && b.Power != ChangeRestart {

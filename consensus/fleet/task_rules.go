@@ -98,7 +98,7 @@ func (s *State) CheckFree(m *Machine, set Settings, at time.Time) error {
 	if m == nil {
 		return nil
 	}
-	err := cmp.Or(checkAllowed(set, m), s.notAsked(m.TargetMAC(), at))
+	err := cmp.Or(s.checkAllowed(set, m), s.notAsked(m.TargetMAC(), at))
 	if err != nil || set.OnlyErases() {
 		return err
 	}

@@ -41,7 +41,8 @@ func BatchView(st *fleet.State, b *fleet.Batch) types.Batch {
 			v.FailedUserData++
 		}
 	}
-	if v.State == "done" && v.FailedUserData > 0 && awaitingCorrection(st, b) != nil {
+	hasEnded := v.State == "done" || (b.Roll != nil && b.Roll.Cancelled)
+	if hasEnded && v.FailedUserData > 0 && awaitingCorrection(st, b) != nil {
 		v.Correction = "to correct the user data: " + st.CorrectionCommand(b)
 	}
 	countFirstBoots(&v, b)

@@ -159,6 +159,11 @@ func addRollState(v *types.Batch, st *fleet.State, b *fleet.Batch) {
 	}
 	switch {
 	case v.State == "done":
+	case b.Roll.Cancelled:
+		v.State = "running"
+		v.Actions = []string{fleet.BatchCancel}
+		v.Text += "; cancelled, and waiting for the machines that it has begun to install"
+		v.Roll.Cancelled = true
 	case stop != nil:
 		v.Roll.Paused, v.Roll.Failure = true, stop.Machine+": "+stop.Reason()
 		v.Roll.Cause = string(stop.Cause)
@@ -185,6 +190,8 @@ func addRollState(v *types.Batch, st *fleet.State, b *fleet.Batch) {
 		if awaited := b.Roll.Awaited; awaited != nil {
 			v.Roll.WaitsFor = awaited.Machine + ": " + awaited.Reason()
 			v.Text += "; waiting for " + v.Roll.WaitsFor
+		}
+		if b.Roll.Awaited != nil && b.Count(fleet.StepSecond) == 0 {
 			v.Actions = append(v.Actions, fleet.BatchSkip)
 		}
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -39,17 +40,10 @@ func staysInAgent(m *fleet.Machine, t *fleet.Task) bool {
 // whyNoBootForCheck is "" if a check may start the machine. It never starts one that is due to do something
 // else, which could be an approved erase. t may be nil.
 func whyNoBootForCheck(m *fleet.Machine, t *fleet.Task) string {
+	busy := fleet.ActivitiesOf(m, t, "", time.Time{}).WhyNot(fleet.ActionBootForCheck)
 	switch {
-	case t != nil && t.Open():
-		return "the machine has an open task"
-	case m.NextBoot != nil && !m.NextBoot.Agent():
-		return "the machine is scheduled to boot profile " + m.NextBoot.Profile
-	case m.IDConflict != "":
-		return "the machine has an ID conflict"
-	case m.Held != nil:
-		return "network boot is on hold; release the machine first"
-	case m.IsPutAside():
-		return whySetAside(m)
+	case busy != "":
+		return "the machine " + busy
 	case m.BMC == "":
 		return "no BMC is configured"
 	}

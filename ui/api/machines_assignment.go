@@ -21,15 +21,15 @@ type assignmentRow struct {
 	outcome *types.Outcome
 }
 
-// assignAddresses carries out an edit with patterns for all machines that are not protected, or for none.
+// assignAddresses carries out an edit with patterns for all machines that are not set aside, or for none.
 func (s *Server) assignAddresses(ctx context.Context, a types.MachinesAction, machines []*fleet.Machine, e fleet.MachineEdit,
 	patterns []*addressPattern) (types.Outcomes, error) {
 	out := types.Outcomes{Machines: make([]types.Outcome, len(machines))}
 	var rows []*assignmentRow
 	for i, m := range machines {
 		out.Machines[i] = types.Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged"}
-		if m.Protected {
-			out.Machines[i].LeftOut = "the machine is protected"
+		out.Machines[i].LeftOut = whySetAside(m)
+		if out.Machines[i].LeftOut != "" {
 			continue
 		}
 		e.MachineID = m.ID

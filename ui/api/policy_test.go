@@ -112,7 +112,7 @@ func TestAMachineIsProtectedAndReleased(t *testing.T) {
 	}
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task["plan_hash"], task["confirm"])
 	v := answer(t, s, "PUT", "/api/v1/tasks/t-03/approve", body, 409)
-	if !strings.Contains(v["detail"].(string), "is protected, so nothing can be approved for it") {
+	if !strings.Contains(v["detail"].(string), "is protected, so nothing can be approved") {
 		t.Errorf("it is told %v", v["detail"])
 	}
 	answer(t, s, "DELETE", machine, "", 409)

@@ -119,7 +119,7 @@ func TestAMachineWhoseInstallerFailedIsReinstalledFromItsPreset(t *testing.T) {
 }
 
 func (r reviewRack) putAnswers(text string) {
-	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileScript, Script: "#!ipxe\n", Erases: true,
+	r.propose(fleet.PutProfile{Profile: fleet.Profile{Name: "ks", Kind: fleet.ProfileScript, Script: "#!ipxe\nchain {{answers}}a\n", Erases: true,
 		Answers: []fleet.AnswerFile{{Name: "a", Text: text}}}})
 }
 

@@ -241,7 +241,12 @@ func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards(),
 		Waiting: s.isWaiting, FindTask: s.taskOrNil, MissingKey: s.missingKey, Outdated: s.outdated, DHCPStopped: s.dhcpStopped,
-		CheckEveryBoot: s.checkEveryBoot, ReportedStalls: s.stallMemory()}
+		CheckEveryBoot: s.checkEveryBoot, ReportedStalls: s.stallMemory(), Rollout: s.rolloutCountingOn}
+}
+
+func (s *Server) rolloutCountingOn(m *fleet.Machine) (id string) {
+	s.cfg.Cluster.View(func(st *fleet.State) { id = st.RolloutCountingOn(m) })
+	return id
 }
 
 func (s *Server) checkEveryBoot(m *fleet.Machine) (err error) {

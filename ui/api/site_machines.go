@@ -307,7 +307,7 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	}
 	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
-		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
+		r := removal{inUse: p.useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
 		if addresses := addressesOf(siteMachine(m)); addresses != "" {
 			r.cautions = append(r.cautions, "deletes the machine's reserved IP addresses: "+addresses)
 		}

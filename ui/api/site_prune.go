@@ -53,17 +53,17 @@ func (p *sitePlan) proposing(body fleet.Body) func() error {
 	return func() error { return p.propose(body) }
 }
 
-// useOfMachine says what a machine is busy with. Forgotten, it would lose its address, and stop in the agent at
-// its next network boot.
-func useOfMachine(m *fleet.Machine) string {
+// useOfMachine says what a machine is busy with, or what it runs. Forgotten, it would lose its address, and stop in
+// the agent at its next network boot.
+func (p *sitePlan) useOfMachine(m *fleet.Machine) string {
+	m = cmp.Or(p.trial.state.Machine(m.ID), m) // the same apply may take it out of its pool
+	busy := p.trial.state.Activities(m, p.server.cfg.Now()).WhyNot(fleet.ActionPrune)
 	var use string
 	switch last := m.LastBoot; {
+	case busy != "":
+		use = "the machine " + busy
 	case m.Installed != nil:
 		use = "the machine has an installed OS"
-	case m.EveryBoot != nil:
-		use = "the machine boots profile " + m.EveryBoot.Profile + " every time"
-	case m.NextBoot != nil:
-		use = "the machine is scheduled to boot profile " + m.NextBoot.Profile
 	case m.WrittenBy != "", last != nil && last.Erases && m.Erased == nil:
 		use = "the machine booted an installer profile"
 	case runsProfile(m):
@@ -72,10 +72,6 @@ func useOfMachine(m *fleet.Machine) string {
 		use = "the last install or erase did not finish"
 	case m.Address != "" && m.AgentDone && m.Erased == nil && !m.Expected() && !planning.AllBlank(m.Inventory.Disks):
 		use = "the machine booted an existing OS and has IP address " + m.IP()
-	case m.CheckAsked != nil:
-		use = "a hardware check is in progress"
-	case m.BMCAccount.IsOpen():
-		use = "a BMC account is being created"
 	default:
 		return ""
 	}

@@ -226,7 +226,7 @@ func TestSitePrunesWithCare(t *testing.T) {
 	r := newSiteRig(t)
 	r.apply(fullSite, "")
 	r.has(r.apply("machines: []", "").Notes, "kept unless you use --prune: a, b")
-	r.refused("machines: []", "prune=true", 400, "machine a because it is protected")
+	r.refused("machines: []", "prune=true", 400, "machine a is protected")
 	r.refused("presets: []", "prune=true", 400, "the preset is in use by a")
 	r.refused("bmc_networks: []", "prune=true", 400, "the BMCs of a")
 	report := r.apply("webhooks: []\nprofiles: []\nexpectations: []", "prune=true")
@@ -235,7 +235,7 @@ func TestSitePrunesWithCare(t *testing.T) {
 
 	r = gallerySiteRig(t)
 	r.refused("machines: []\nimages: []", "prune=true", 400, "machine web-1 is not in the site configuration but cannot be pruned: the machine has an installed OS",
-		"machine erasing has open task", "image debian-12 is in use by open task")
+		"machine erasing is writing its disk", "image debian-12 is in use by open task")
 }
 
 func TestSiteNeedsTheRoleOfEachChange(t *testing.T) {

@@ -19,44 +19,45 @@ const (
 	failedJobListed  milestone = "a failed BMC job needed attention"
 )
 
+const secondRAIDApproval = "the second approval of a RAID change"
+
 // waitOf says what a machine waits for that only a person can give, or returns "".
-func waitOf(s *fleet.State, m *fleet.Machine) (what string, known bug) {
+func waitOf(s *fleet.State, m *fleet.Machine) string {
 	task := s.OpenTask(m)
 	job := m.BMCJob
 	switch {
 	case task != nil && task.Undecided():
-		return "the approval of task " + task.ID, unknownBug
+		return "the approval of task " + task.ID
 	case m.NextBoot != nil && !m.NextBoot.WantsBoot():
-		return "the second approval of a boot", unknownBug
+		return "the second approval of a boot"
 	case m.IDConflict != "":
-		return "the answer to an ID conflict", unknownBug
+		return "the answer to an ID conflict"
 	case m.Held != nil:
-		return "the release of its hold", unknownBug
+		return "the release of its hold"
 	case job.MayBeStaged() && job.Interruption != "":
-		return "a look at the BMC's job queue", unknownBug
+		return "a look at the BMC's job queue"
 	case job.IsOpen() && job.Stage == fleet.JobApproving:
-		return "the second approval of a RAID change", secondApprovalNotListed
+		return secondRAIDApproval
 	}
-	return "", unknownBug
+	return ""
 }
 
 // judgeWaiting takes from the fleet's state what waits, and from the API what is listed.
 func (m *mix) judgeWaiting() {
 	type wait struct {
-		host  *host
-		what  string
-		known bug
+		host *host
+		what string
 	}
 	var waits []wait
 	var stopped []string
 	m.leader().View(func(s *fleet.State) {
 		for _, machine := range s.Machines() {
-			if what, known := waitOf(s, machine); what != "" {
-				waits = append(waits, wait{m.hostWith(machine.IDs.MACs[0]), what, known})
+			if what := waitOf(s, machine); what != "" {
+				waits = append(waits, wait{m.hostWith(machine.IDs.MACs[0]), what})
 			}
 		}
 		for _, b := range s.Rolls() {
-			if b.Roll.Paused {
+			if b.Roll.Paused && !b.Roll.Cancelled {
 				stopped = append(stopped, b.ID)
 			}
 		}
@@ -69,13 +70,13 @@ func (m *mix) judgeWaiting() {
 	}
 	listed := m.needingAPerson()
 	for _, w := range waits {
-		if w.known == secondApprovalNotListed {
+		if w.what == secondRAIDApproval {
 			m.count(raidAwaitsSecond)
 		}
 		if listed[w.host] {
 			m.count(waitListed)
 		} else {
-			m.failAs(w.known, "invariant 27: %s waits for %s, but does not need attention", w.host.name, w.what)
+			m.fail("invariant 27: %s waits for %s, but does not need attention", w.host.name, w.what)
 		}
 	}
 }

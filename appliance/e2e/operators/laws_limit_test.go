@@ -133,7 +133,7 @@ func (m *mix) judgeStop(r *watchedRollout, b *fleet.Batch, place int) {
 	// A shutdown that is in the log before the stop may reach the BMC late.
 	mayBeDelayed := time.Since(later(h.brokeAt, m.leader().electedAt)) < cycleTime
 	if !wasAskedSince && !mayBeDelayed && time.Since(r.stoppedAt) > 2*time.Second {
-		m.failAs(shutdownAfterStop, "invariant 31: %s is shut down, although its rollout stopped at %s", h.name, r.stoppedAt.Format(clock))
+		m.fail("invariant 31: %s is shut down, although its rollout stopped at %s", h.name, r.stoppedAt.Format(clock))
 	}
 }
 
@@ -169,9 +169,9 @@ func (m *mix) judgeLimit(r *watchedRollout, b *fleet.Batch, place int) {
 	case len(down) > r.atATime:
 		m.fail(exceeded, down, r.atATime)
 	case len(down)+len(removed) > r.atATime:
-		m.failAs(removedMemberCountsAsUp, exceeded, slices.Concat(down, removed), r.atATime)
+		m.fail(exceeded, slices.Concat(down, removed), r.atATime)
 	case len(down)+len(inherited) > r.atATime:
-		m.failAs(correctionExceedsLimit, exceeded, slices.Concat(down, inherited), r.atATime)
+		m.fail(exceeded, slices.Concat(down, inherited), r.atATime)
 	}
 }
 
@@ -193,7 +193,7 @@ func (m *mix) judgeCorrection(cancelled types.Batch, next *watchedRollout) {
 			next.inherited = append(next.inherited, h)
 		}
 		if m.hasFailingText[h] && !h.firstBoot.accepted {
-			m.failAs(correctionOmitsServer, "invariant 31: %s got the failing user data, but the advised rollout leaves it out", h.name)
+			m.fail("invariant 31: %s got the failing user data, but the advised rollout leaves it out", h.name)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // Invariant 26. Each offered action is sent to the real API, which works on a copy of the state meanwhile.
@@ -72,27 +73,14 @@ var batchTrials = map[string]trial{
 // invalidInput matches the refusals that other settings would avoid.
 var invalidInput = regexp.MustCompile(`has not been read since profile|no disk matching|--erase-others`)
 
-// knownRefusals are matched against "KIND ACTION: REFUSAL".
-var knownRefusals = []struct {
-	bug     bug
-	pattern *regexp.Regexp
-}{
-	{offeredDuringRAIDJob, regexp.MustCompile(`^\w+ \w+: .*(open RAID job|may still hold a RAID job)`)},
-	{offeredDuringPowerAction, regexp.MustCompile(`^machine (identify|forget): .* has a power action in progress`)},
-	{offeredBesidePendingBoot, regexp.MustCompile(`^(machine install|task retry): .* is scheduled to boot profile`)},
-	{offeredWhilePutAside, regexp.MustCompile(`^task (approve|scan|retry): .* is (protected|out of service)`)},
-	{offeredDuringInstaller, regexp.MustCompile(`^\w+ \w+: .* may still be installing from profile`)},
-	{offeredDuringErase, regexp.MustCompile(`^machine power_off: .* is (erasing its disks|writing its disk)`)},
-	{skipOfferedTooEarly, regexp.MustCompile(`^batch (skip|resume): .* needs a second approver`)},
-}
-
 // judgeOffers tries the actions once in each situation of a sequence, because a trial costs more than a move.
 func (m *mix) judgeOffers(machines []types.Machine) {
 	for _, v := range machines {
 		var task *fleet.Task
+		var machine *fleet.Machine
 		var situation string
 		m.leader().View(func(s *fleet.State) {
-			task = s.Task(v.TaskID)
+			task, machine = s.Task(v.TaskID), s.Machine(v.ID)
 			situation = situationOf(s, v)
 		})
 		if hasOpenJob(v) {
@@ -100,7 +88,7 @@ func (m *mix) judgeOffers(machines []types.Machine) {
 		}
 		m.tryActions("machine", v.ID, situation, v.Actions, machineTrials)
 		if task != nil {
-			m.tryActions("task", task.ID, situation, task.Actions(), taskTrials)
+			m.tryActions("task", task.ID, situation, view.Presenter{Now: m.now()}.Task(task, machine).Actions, taskTrials)
 		}
 	}
 	var batches []types.Batch
@@ -146,18 +134,8 @@ func (m *mix) tryActions(kind, id, situation string, actions []string, trials ma
 		if refusal == "" || invalidInput.MatchString(refusal) {
 			continue
 		}
-		text := kind + " " + action + ": " + refusal
-		m.failAs(bugOfRefusal(text), "invariant 26: %s offers an action that is refused: %s", id, text)
+		m.fail("invariant 26: %s %s offers the action %s, which is refused: %s", kind, id, action, refusal)
 	}
-}
-
-func bugOfRefusal(text string) bug {
-	for _, known := range knownRefusals {
-		if known.pattern.MatchString(text) {
-			return known.bug
-		}
-	}
-	return unknownBug
 }
 
 // onCopy lets no time pass, so nothing but the API sees the copy.

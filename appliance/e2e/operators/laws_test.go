@@ -248,7 +248,7 @@ func (h *host) judgeShutdown() (lostPower func()) {
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
 	if c == nil && !restarting && !h.tenancy.allowsShutdown() {
-		h.failAs(h.bugOfPowerRequest(), "law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
+		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
 	}
 	h.count(shutDown)
 	h.stopping = &debt{since: time.Now()}
@@ -283,7 +283,7 @@ func (h *host) consentToShutdown() *consent {
 func (h *host) judgePowerOn() {
 	boots := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject == oneTimeBoot })
 	if h.truth == nil && !boots && !h.startAsked && h.record().OutOfService != "" {
-		h.failAs(h.bugOfPowerRequest(), "law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
+		h.fail("law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
 	}
 }
 

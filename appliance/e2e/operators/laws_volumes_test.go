@@ -205,7 +205,7 @@ func (m *mix) judgeRemovals(before []*fleet.Machine) {
 			m.fail("invariant 29: %s is removed in the middle of a RAID job", old.Name)
 		}
 		if job.BIOS != nil && (job.Power != nil || job.Stage == fleet.JobBooting) {
-			m.failAs(removedDuringBIOSJob, "invariant 29: %s is removed in the middle of a BIOS job", old.Name)
+			m.fail("invariant 29: %s is removed in the middle of a BIOS job", old.Name)
 		}
 	}
 }

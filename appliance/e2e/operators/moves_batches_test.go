@@ -94,6 +94,7 @@ func (m *mix) hangServer() {
 		return
 	}
 	m.count(serverHung)
+	m.servedAt[h] = time.Now() // it may have come up since the last sample
 	h.boot++
 	h.enter(hung)
 	m.oftenSoonAfter(m.replaceServer)

@@ -15,7 +15,7 @@ var aboutProfiles = Wording{
 	"installer_stops_at_group":     "its installer stops at a dialog if a volume group on disk {disk} reaches another disk",
 	"installer_stops_at_member":    "its installer cannot release disk {disk}, which shares a RAID array or volume group with {others}",
 	"installer_stops_at_namesakes": "its installer stops if two volume groups have one name, as {name} on disks {disk} and {other} do|; rename one of them with vgrename",
-	"profile_removes_arrays":   "profile {profile} may also erase {disks}, because its installer wipes every member of the shared storage[ ({storage})] on the chosen disk|; to prevent that, take the chosen disk out of that storage first, or choose another disk",
+	"profile_removes_arrays":       "profile {profile} may also erase {disks}, because its installer wipes every member of the shared storage[ ({storage})] on the chosen disk|; to prevent that, take the chosen disk out of that storage first, or choose another disk",
 	"variable_is_unread":           "profile {profile} cannot apply {setting}, because only {file} uses {variable}, and its installer does not get that file|; give the installer the URL {{{{answers}}{file} in the profile's arguments or script, or install without the setting by using {fix}",
 	"installer_does_not_report":    "profile {profile} does not use {{{{up}}, so the task ends when the installer starts",
 	"installer_erases_kept_data":   "profile {profile} may erase data disks of machine {machine} that are to be kept|; limit its installer to {{{{disk}}, choose another disk, or add --old-data erase",

@@ -42,10 +42,44 @@ func (r reach) cleared(given, other wire.Disk, all []wire.Disk) string {
 		return "RAID array"
 	case r.clearsGroups && mayShareGroup(given, other, all):
 		return "volume group"
-	case r.clearsCaches && hasStorage(given, "bcache") && hasStorage(other, "bcache"):
+	case r.clearsCaches && mayShareCache(given, other, all):
 		return "bcache set"
 	}
 	return ""
+}
+
+// mayShareCache reports whether bcache may connect two disks. The agent does not read what a bcache device holds, so
+// that may be the member that an array or volume group seems to lack.
+func mayShareCache(a, b wire.Disk, all []wire.Disk) bool {
+	if hasStorage(a, "bcache") {
+		return hasStorage(b, "bcache") || lacksMember(b, all)
+	}
+	return hasStorage(b, "bcache") && lacksMember(a, all)
+}
+
+// lacksMember reports whether a Linux RAID or volume group on the disk may have a member that no disk shows.
+func lacksMember(d wire.Disk, all []wire.Disk) bool {
+	if hasStorage(d, "md") && !d.ArraysWithin("md", all, nil) {
+		return true
+	}
+	return slices.ContainsFunc(volumeGroupsOver(d, all), func(g wire.Group) bool { return g.Volumes == 0 || volumesSeen(g, all) < g.Volumes })
+}
+
+// volumesSeen counts the physical volumes of a group. One in an array counts once, however many members show it.
+func volumesSeen(g wire.Group, all []wire.Disk) (count int) {
+	arrays := map[string]bool{}
+	for _, holder := range all {
+		for _, other := range groupsOn(holder) {
+			switch {
+			case other.Kind != g.Kind || other.ID != g.ID:
+			case other.Array == "":
+				count++
+			default:
+				arrays[other.Array] = true
+			}
+		}
+	}
+	return count + len(arrays)
 }
 
 // obstacle says why the installer would stop, or change a disk that it does not erase. It is nil if it would not.

@@ -16,7 +16,7 @@ func (set Settings) Source() string {
 }
 
 // NeedsImage reports whether the agent writes an image.
-func (set Settings) NeedsImage() bool { return !set.OnlyErases() && set.Profile == "" }
+func (set Settings) NeedsImage() bool { return set.Kind() == KindImage }
 
 // CheckProfile refuses settings about an installer that no profile could use.
 func (set Settings) CheckProfile() error {

@@ -26,6 +26,7 @@ type Roll struct {
 type RollState struct {
 	AtATime        int    `json:"at_a_time"`
 	Paused         bool   `json:"paused,omitempty" doc:"Whether the rollout is paused. No more machines are shut down until it is resumed"`
+	Cancelled      bool   `json:"cancelled,omitempty" doc:"Whether the rollout was cancelled, and only waits for the machines that it has begun to install. Cancel it again to stop waiting"`
 	Resumable      bool   `json:"resumable,omitempty" doc:"Whether the rollout is paused and needs no fix before it can be resumed"`
 	Failure        string `json:"failure,omitempty" doc:"Failure that stopped the rollout"`
 	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`

@@ -83,6 +83,15 @@ func jobProblem(m *fleet.Machine) string {
 	return ""
 }
 
+// jobReviewText is "" unless the machine's BMC job waits for a second approver. That is no failure.
+func jobReviewText(m *fleet.Machine) string {
+	j := m.BMCJob
+	if !j.IsOpen() || j.Stage != fleet.JobApproving {
+		return ""
+	}
+	return jobSubject(j) + ": " + jobText(m)
+}
+
 // BMCJobNotices names an open job, because the next boot carries it out or ends it. planHash is that of
 // the review, which may be the job's own.
 func BMCJobNotices(m *fleet.Machine, planHash string) []types.Notice {

@@ -12,9 +12,10 @@ import (
 )
 
 // power is a machine's power, and what may be done with it as far as its driver can.
-func (l Presenter) power(m *fleet.Machine, t *fleet.Task) (types.Power, []string) {
-	view, actions := powerView(m), m.PowerActions(t)
-	if m.IsOff() && (hasPowerOffNotice(m) || osProblem(m) != "") {
+func (l Presenter) power(m *fleet.Machine, activities fleet.Activities) (types.Power, []string) {
+	view, actions := powerView(m), activities.OfferedPower()
+	isUnexplained := hasPowerOffNotice(m) || osProblem(m) != ""
+	if m.IsOff() && isUnexplained && activities.Allow(fleet.ActionPowerOff) {
 		actions = append(actions, "power_off") // which says that it is meant to be off
 	}
 	if l.Brief && view.Problem != "" {

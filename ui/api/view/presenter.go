@@ -38,6 +38,8 @@ type Presenter struct {
 	DHCPStopped func(ip string) bool
 	// Outdated, if set, compares a machine's OS with its image and its preset.
 	Outdated func(m *fleet.Machine, brief bool) types.Outdated
+	// Rollout, if set, is fleet.State.RolloutCountingOn.
+	Rollout func(*fleet.Machine) string
 	// MissingKey, if set, explains why no recovery key opens a machine's encrypted OS.
 	MissingKey func(*fleet.Machine) string
 	// CheckEveryBoot, if set, says why a machine cannot boot the profile that it boots every time.
@@ -62,7 +64,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	v := types.Task{
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
 		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.ImageName(), Profile: t.Spec.Profile, Tags: t.Spec.Tags,
-		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
+		BatchID: t.BatchID, Status: t.Status, Actions: l.taskActions(t, m), Restart: t.Restart, InAdvance: t.InAdvance,
 		Plan: l.plan(t, m), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: fleet.DisplayText(t.Review), Held: displayHeld(t.Held), FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
@@ -109,6 +111,18 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	return v
 }
 
+// taskActions is given the task's machine, or nil.
+func (l Presenter) taskActions(t *fleet.Task, m *fleet.Machine) []string {
+	if m == nil || !t.HasBlockableActions() {
+		return t.Actions()
+	}
+	latest := t
+	if m.TaskID != t.ID && l.FindTask != nil {
+		latest = l.FindTask(m.TaskID)
+	}
+	return fleet.ActivitiesOf(m, latest, "", l.Now).OfferedForTask(t)
+}
+
 // tier is how far a machine's netboot can be trusted. A node cannot see what the firmware would have
 // accepted instead of HTTPS boot, and higher tiers, which need keys in the firmware or a TPM, are not
 // implemented.
@@ -137,12 +151,22 @@ func (l Presenter) Progress(t *fleet.Task) *wire.Progress {
 	return &p
 }
 
+// Activities returns what a machine is doing; t is its open or last task, or nil.
+func (l Presenter) Activities(m *fleet.Machine, t *fleet.Task) fleet.Activities {
+	rollout := ""
+	if l.Rollout != nil {
+		rollout = l.Rollout(m)
+	}
+	return fleet.ActivitiesOf(m, t, rollout, l.Now)
+}
+
 // Machine is the view of a machine in lists; t is its open or last task, or nil.
 func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
-	power, powerActions := l.power(m, t)
+	activities := l.Activities(m, t)
+	power, powerActions := l.power(m, activities)
 	v := types.Machine{
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.AssignedAddresses(),
-		Actions: append(m.Actions(t), powerActions...), Power: power, TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
+		Actions: append(activities.Offered(), powerActions...), Power: power, TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: displayHeld(m.Held),
 		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: fleet.DisplayText(m.IDConflict), Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),

@@ -39,7 +39,7 @@ var problemKinds = [...]types.ProblemGroup{
 	{Kind: types.ProblemCertificate, Severity: types.SeverityWarning, Title: "Certificate expiry", Command: "lpmos status"},
 	{Kind: types.ProblemToken, Severity: types.SeverityWarning, Title: "API token expiry", Command: "lpmos token list --expired"},
 	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
-	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting,queued needs:attention"},
+	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "needs:attention"},
 	{Kind: types.ProblemNotAdded, Severity: types.SeverityNotice, Title: "Unknown Secure Boot machines", Command: "lpmos status --json"},
 	{Kind: types.ProblemPoweredOff, Severity: types.SeverityNotice, Title: "Powered off", Filter: "power:off"},
 	{Kind: types.ProblemUnregistered, Severity: types.SeverityNotice, Title: "Unregistered images", Command: "lpmos image unregistered"},
@@ -89,6 +89,9 @@ func problemsOf(v *types.Machine, down outage) (problems []types.MachineProblem)
 	}
 	if down.manualBoot != "" && v.Phase == types.PhaseQueued {
 		add(types.ProblemWaiting, down.manualBoot)
+	}
+	if down.jobReview != "" {
+		add(types.ProblemWaiting, down.jobReview)
 	}
 	if v.Storage.Degraded() {
 		add(types.ProblemDegraded, v.Storage.Text)

@@ -27,6 +27,7 @@ type outage struct {
 	bmcJob   string
 	userData string // the failure of its first boot
 
+	jobReview  string // a change on its BMC that waits for a second approver
 	manualBoot string // what a person has to do before its task or one-time boot can start
 
 	storageReports bool
@@ -39,7 +40,7 @@ func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
 		return outage{bmc: bmc, bmcJob: jobProblem(m)}
 	}
 	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmc, bmcJob: jobProblem(m),
-		userData: userDataProblem(m), manualBoot: manualBootText(m, t), storageReports: l.storageIsSilent(m)}
+		jobReview: jobReviewText(m), userData: userDataProblem(m), manualBoot: manualBootText(m, t), storageReports: l.storageIsSilent(m)}
 }
 
 // IsBooting reports whether the OS has yet to answer after a recent boot that LPMOS has observed.

@@ -41,12 +41,14 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 	if m.Protected {
 		bar(types.ObstacleProtected, "protected from installs")
 	}
-	if t != nil && t.Open() {
-		bar(types.ObstacleBusy, "a task is already open")
-	} else if m.NextBoot != nil && !m.NextBoot.Lapsed(l.Now) {
-		bar(types.ObstacleBusy, "scheduled to boot profile "+m.NextBoot.Profile)
-	} else if m.BMCJob.HoldsMachine() {
-		bar(types.ObstacleBusy, "RAID change: "+jobText(m))
+	// The obstacles above have kinds of their own.
+	others := fleet.ActivitiesOf(m, t, "", l.Now).
+		Without(fleet.ActivityIDConflict).Without(fleet.ActivityOutOfService).Without(fleet.ActivityProtected)
+	if m.NextBoot != nil && m.NextBoot.Lapsed(l.Now) { // the expiry is not in the log yet
+		others = others.Without(fleet.ActivityBootRequest).Without(fleet.ActivityRescan)
+	}
+	if !others.Allow(fleet.ActionInstall) {
+		bar(types.ObstacleBusy, busyText(m, t, others))
 	}
 	if m.Inventory != nil && !slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return !d.ReadOnly }) {
 		bar(types.ObstacleNoDisk, "no writable disk to install on")
@@ -67,6 +69,19 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 	v.Text = cmp.Or(v.Text, concerns, v.Unsettled, v.Revoked)
 	v.NeedsPerson = v.NeedsPerson || v.Unsettled != "" || v.Revoked != "" || v.NoKey != ""
 	return v
+}
+
+// busyText is short, and has no IDs, because lists show it.
+func busyText(m *fleet.Machine, t *fleet.Task, activities fleet.Activities) string {
+	switch {
+	case t != nil && t.Open():
+		return "a task is already open"
+	case m.NextBoot != nil:
+		return "scheduled to boot profile " + m.NextBoot.Profile
+	case m.BMCJob.HoldsMachine():
+		return "RAID change: " + jobText(m)
+	}
+	return activities.WhyNot(fleet.ActionInstall)
 }
 
 // ShortfallsAccepted reports whether a user has accepted every expectation in unmet.

@@ -208,6 +208,9 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 		if outdated := present.Outdated(m, false); outdated != (types.Outdated{}) {
 			lost[m.ID] += "; " + outdated.OldImage + outdated.Drift
 		}
+		if rollout := present.Rollout(m); rollout != "" { // its end gives the machine an action back
+			lost[m.ID] += "; rollout " + rollout
+		}
 		if problem := present.ProfileProblem(m); problem != "" { // so does an edit of its profile
 			lost[m.ID] += "; " + problem
 		}

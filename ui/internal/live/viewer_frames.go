@@ -129,6 +129,10 @@ func frameOf(present view.Presenter, e fleet.Event, d *pair) (types.Frame, bool)
 			t := present.Task(d.task, d.machine)
 			f.Task = &t
 		}
+		// The dashboard has buttons for a task's actions, and a change of its machine may block or allow them.
+		if e.Type == fleet.EventMachine && present.Brief && d.latest != nil && d.latest.HasBlockableActions() {
+			f.Task = new(present.Task(d.latest, d.machine))
+		}
 		if d.machine != nil {
 			m := present.Machine(d.machine, d.latest)
 			f.Machine = &m

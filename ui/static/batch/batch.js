@@ -110,7 +110,7 @@ export class Page {
     keep(this.approved, [approved, why], () => approved.length > 0 && approvedNote(this.app, approved, why));
     this.approved.hidden = approved.length === 0;
     keep(this.about, [b.summary, b.roll, counts, why], () => [
-      b.roll?.failure ? rollAdvice(b.roll, this.menuButtons(stopActions)) : h('h2', null, b.summary, b.roll?.paused && '; paused'), shares(counts),
+      b.roll?.failure ? rollAdvice(b.roll, this.menuButtons(stopActions)) : h('h2', null, b.summary, b.roll?.paused && '; paused', b.roll?.cancelled && '; cancelled, and waiting for the machines that it has begun to install'), shares(counts),
       b.roll?.failure && h('p.batch-legend', null, counts.map(({ sign, word, count }) => state(sign, `${count} ${word}`)))]);
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
@@ -164,7 +164,7 @@ export class Page {
     const b = /** @type {API.Batch} */ (this.batch);
     if (b.state !== 'done' || b.erase) return [];
     return this.items.filter((item) => {
-      const row = this.row(item), isOpen = item.cancelled || (item.state === 'failed' && b.failed_user_data);
+      const row = this.row(item), isOpen = item.cancelled || (['failed', 'written'].includes(item.state) && b.failed_user_data);
       return row?.actions.includes('install') && (isOpen || row.hasFailedUserData);
     });
   }

@@ -125,8 +125,7 @@ export class Row {
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
   /** Whether the node would accept a retry, and that would not repeat user data which has failed in the same batch. */
   get isRetryAdvised() {
-    const isBlocked = this.machine?.protected || this.machine?.out_of_service;
-    return this.actions.includes('retry') && !isBlocked && !this.#store?.batches.get(this.task?.batch_id ?? '')?.failed_user_data;
+    return this.actions.includes('retry') && !this.#store?.batches.get(this.task?.batch_id ?? '')?.failed_user_data;
   }
   get hasFailedUserData() { return this.problems.some(({ kind }) => kind === 'user_data'); }
   /** The obvious next action. Installing over a system, or against the node's verdict, is never that. */
