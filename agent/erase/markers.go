@@ -126,28 +126,36 @@ func (j *job) checkOtherPaths(m markers) error {
 	return nil
 }
 
-// countLeft reads the places of the markers. With wantZeros, anything but zeros counts as a marker.
-func (j *job) countLeft(m markers, wantZeros bool) (left int, err error) {
+// countLeft reads the places of the markers. It counts those that still have their marker, and those that have
+// anything but zeros.
+func (j *job) countLeft(m markers) (left, nonzero int, err error) {
 	j.Device.DropCache()
 	block := aligned(blockBytes, blockBytes)
 	for _, place := range m.places {
 		if _, err := j.Device.ReadAt(block, place); err != nil {
-			return left, failure("cannot be read back", place, err)
+			return left, nonzero, failure("cannot be read back", place, err)
 		}
-		if m.remains(block, place) || (wantZeros && !allZero(block)) {
+		if m.remains(block, place) {
 			left++
 		}
+		if !allZero(block) {
+			nonzero++
+		}
 	}
-	return left, nil
+	return left, nonzero, nil
 }
 
-// verify fails if a marker is left.
+// verify fails if a marker is left. With wantZeros, anything but zeros counts as one.
 func (j *job) verify(m markers, wantZeros bool) error {
 	j.row.enter(wire.EraseVerifying, len(m.places))
-	left, err := j.countLeft(m, wantZeros)
+	left, nonzero, err := j.countLeft(m)
+	if wantZeros {
+		left = nonzero
+	}
 	if err != nil && left == 0 {
 		return err
 	}
+	j.row.change(func(e *wire.DiskErasure) { e.LeftZeros = NeedsDrive(e.Command) && err == nil && nonzero == 0 })
 	return j.judge(m, left)
 }
 

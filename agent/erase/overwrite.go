@@ -56,7 +56,7 @@ func (j *job) resumeAt(m markers) int64 {
 			behind.places = append(behind.places, place)
 		}
 	}
-	if left, err := j.countLeft(behind, true); err != nil || left > 0 {
+	if _, nonzero, err := j.countLeft(behind); err != nil || nonzero > 0 {
 		return 0
 	}
 	return from

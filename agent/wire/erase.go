@@ -110,6 +110,8 @@ type DiskErasure struct {
 	MarkersLeft  int    `json:"markers_left,omitempty"` // how many were found afterwards
 	Status       string `json:"status,omitempty"`       // the disk's last answer to its own command, raw
 	Problem      string `json:"problem,omitempty"`      // a sentence, if it has failed or kept data
+	// LeftZeros says that the places of all markers read as zeros after the disk's own command.
+	LeftZeros bool `json:"left_zeros,omitempty"`
 }
 
 // Codes of a TaskError of an erase.

@@ -22,6 +22,8 @@ type jobWatch struct {
 	bios      bios.Follower
 	// hasDeleted says that the BMC has accepted the deletion of its RAID job.
 	hasDeleted bool
+	// unlistedSince is when the BMC stopped showing an unfinished RAID job.
+	unlistedSince time.Time
 }
 
 // jobFacts are what makes a job worth another look at once.

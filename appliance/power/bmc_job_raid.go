@@ -14,6 +14,9 @@ import (
 // sendTime bounds the commit and the request together, far below the time for which another leader would look for it.
 const sendTime = 3 * time.Minute
 
+// relistTime is how long an unidentified job must be off the BMC's list. One look may miss it.
+const relistTime = 30 * time.Second
+
 func (j *job) followRAID(ctx context.Context, job *fleet.BMCJob) error {
 	isLate := job.IsLate(j.now())
 	switch {
@@ -83,7 +86,8 @@ func (j *job) prepareVolumeChange(ctx context.Context, r *fleet.RAIDJob) (editor
 	return editor, request, err
 }
 
-// followVolumeChange finds out what has become of the request. It only reads, or deletes the BMC's job.
+// followVolumeChange finds out what has become of the request. It only reads, or deletes the job that the
+// BMC has named in its response.
 func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate bool) error {
 	editor, err := openAs[bmc.VolumeEditor](ctx, j)
 	if err != nil {
@@ -94,37 +98,44 @@ func (j *job) followVolumeChange(ctx context.Context, job *fleet.BMCJob, isLate 
 	if err != nil {
 		return err
 	}
-	note := fleet.NoteBMCJob{To: job.Stage, BMCTask: task.URI}
 	isUnfinished := task.State == bmc.JobScheduled || task.State == bmc.JobRunning
+	if isUnfinished {
+		j.watch.unlistedSince = time.Time{}
+	} else {
+		j.watch.unlistedSince = cmp.Or(j.watch.unlistedSince, time.Now())
+	}
+	isOwn := r.BMCTask != ""
 	switch {
-	case task.State == bmc.JobScheduled && isWithdrawn:
-		if r.BMCTask == "" { // without it, a deleted job would look like one that was never found
-			if err := j.noteJob(ctx, note); err != nil {
-				return err
-			}
-		}
+	case task.NeedsReboot && !isOwn && task.URI != r.Unidentified && j.level() >= fleet.LevelEvidence:
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: job.Stage, Unidentified: task.URI})
+	case task.State == bmc.JobScheduled && isOwn && isWithdrawn:
 		err := editor.DeleteVolumeJob(ctx, task.URI) // the next step confirms it
 		j.watch.hasDeleted = err == nil
 		return err
-	case task.State == bmc.JobScheduled && task.NeedsReboot && job.Stage == fleet.JobStaged:
-		return j.rebootForVolumeJob(ctx, editor, r.Change, task.URI)
-	case isUnfinished && (r.BMCTask == "" || (isLate && !isWithdrawn)):
-		return j.noteJob(ctx, note)
+	case task.NeedsReboot && isOwn && job.Stage == fleet.JobStaged:
+		return j.rebootForVolumeJob(ctx, editor, r.Change)
+	case isUnfinished && isLate && !isWithdrawn: // the rule ends the approval
+		return j.noteJob(ctx, fleet.NoteBMCJob{To: job.Stage})
 	case isUnfinished:
+		return nil
+	case r.Unidentified != "" && time.Since(j.watch.unlistedSince) < relistTime:
 		return nil
 	}
 	return j.readBackVolumeChange(ctx, editor, job, task, isLate)
 }
 
+func (j *job) level() (level int) {
+	j.Cluster.View(func(s *fleet.State) { level = s.Level() })
+	return level
+}
+
 // rebootForVolumeJob checks the drives once more, because a staged job names bays and takes whatever they hold.
-func (j *job) rebootForVolumeJob(ctx context.Context, editor bmc.VolumeEditor, change hwraid.Change, task string) error {
+func (j *job) rebootForVolumeJob(ctx context.Context, editor bmc.VolumeEditor, change hwraid.Change) error {
 	storage, err := editor.Storage(ctx)
 	if err != nil {
 		return err
 	}
-	note := fleet.NoteBMCJob{To: fleet.JobBooting, BMCTask: task}
-	note.DrivesChanged = !raid.HasDrives(storage, change)
-	return j.noteJob(ctx, note)
+	return j.noteJob(ctx, fleet.NoteBMCJob{To: fleet.JobBooting, DrivesChanged: !raid.HasDrives(storage, change)})
 }
 
 // readBackVolumeChange is for a BMC that shows no unfinished job. It can end the job without a reading, because a
@@ -134,7 +145,7 @@ func (j *job) readBackVolumeChange(ctx context.Context, editor bmc.VolumeEditor,
 	isDone := false
 	unknown := cmp.Or(job.Problem, "the BMC shows neither the change nor a job for it")
 	if readErr == nil {
-		_ = j.recordStorage(ctx, storage) // the next poll tries again
+		_ = j.recordStorage(ctx, storage, nil) // the next poll tries again
 		_, isDone = raid.IsDone(storage, job.RAID.Change)
 	} else {
 		unknown = j.problemOf(readErr).Text
@@ -156,6 +167,8 @@ func (j *job) readBackVolumeChange(ctx context.Context, editor bmc.VolumeEditor,
 		return j.endJob(ctx, fleet.JobCancelled, "")
 	case isDeleted:
 		return j.endJob(ctx, fleet.JobFailed, "its approval ended before it ran, so the BMC's job was deleted")
+	case job.RAID.Unidentified != "" && (readErr == nil || !j.isOn()):
+		return j.endJob(ctx, fleet.JobFailed, "the BMC shows no such change, and its unidentified job is gone"+look)
 	case isLate || waitsInVain:
 		return j.endJob(ctx, fleet.JobFailed, "outcome unknown: "+unknown+look)
 	}

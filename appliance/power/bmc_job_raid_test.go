@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/appliance/power/raid"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -154,24 +156,41 @@ func (r *raidRun) atStep(l *jobLeader, step string) {
 	}
 }
 
+// review returns the approval of a change of two drives.
+func (r *jobRig) review(spec types.RAIDSpec) fleet.ApproveRAID {
+	plan, _, err := raid.Reviewer{View: r.View, Connect: r.newNode().WithSession}.Plan(r.ctx, r.machine(), spec)
+	r.check(err)
+	plan.JobID, plan.PlanHash, plan.HasData, plan.Disks, plan.Power = "j1", plan.Consent().PlanHash, true, 2, fleet.ChangeNone
+	return fleet.ApproveRAID{Plans: []fleet.RAIDPlan{plan}, Confirm: 2, Restart: true}
+}
+
 func (r *raidRun) approve() {
 	spec := types.RAIDSpec{Action: hwraid.Create, Level: "1", Drives: strings.Join(approvedDrives, ",")}
 	if r.Deletes {
 		spec = types.RAIDSpec{Action: hwraid.Delete, Volume: r.bmc.Storage().Volumes[1].ID}
 	}
-	plan, _, err := raid.Reviewer{View: r.View, Connect: r.newNode().WithSession}.Plan(r.ctx, r.machine(), spec)
-	r.check(err)
-	plan.JobID, plan.PlanHash, plan.HasData, plan.Disks, plan.Power = "j1", plan.Consent().PlanHash, true, 2, fleet.ChangeNone
+	approval := r.review(spec)
 	if r.RunsOS {
 		r.server.bootOS()
-		plan.Power = fleet.ChangeRestart
+		approval.Plans[0].Power = fleet.ChangeRestart
 	}
 	r.check(r.bmc.SetFaults(r.Faults...))
 	r.checkedReads.Store(r.storageReads.Load())
 	r.isStarted.Store(true)
 	r.atEachStep(r.atStep)
-	r.must(fleet.ApproveRAID{Plans: []fleet.RAIDPlan{plan}, Confirm: 2, Restart: true})
+	r.running.Go(r.deleteUnidentifiedJobs)
+	r.must(approval)
 	r.atStep(r.leader, "after the approval")
+}
+
+// deleteUnidentifiedJobs is an admin who does what the machine's problem says.
+func (r *raidRun) deleteUnidentifiedJobs() {
+	for plain.Sleep(r.ctx, 4*time.Minute) == nil {
+		if job := r.job(); job.IsOpen() && job.RAID.Unidentified != "" {
+			r.log("an admin deletes %s", job.RAID.Unidentified)
+			r.bmc.DeleteRAIDJob(path.Base(job.RAID.Unidentified))
+		}
+	}
 }
 
 // checkTruth compares the ended job with what the simulator has seen.
@@ -255,7 +274,7 @@ func TestARAIDJobSurvivesANewLeaderAtEveryStep(t *testing.T) {
 					c.Mishaps = []mishap{{Step: step, What: what}}
 					job, r := c.run(t)
 					wasSent := len(r.bmc.Storage().Requests) > 0
-					if (job.Stage == fleet.JobDone) != wasSent {
+					if (job.Stage == fleet.JobDone) != (wasSent && job.RAID.Unidentified == "") {
 						t.Errorf("%+v: got stage %s (%s), and the request was sent: %t", c, job.Stage, job.Problem, wasSent)
 					}
 				}
@@ -280,17 +299,18 @@ func TestRAIDJobsWithOneFault(t *testing.T) {
 		stage    fleet.JobStage
 		requests int
 	}{
-		"a lost request":         {raidCase{Controller: bmcsim.Lenovo, Faults: []string{"raid-request-lost"}}, fleet.JobFailed, 1},
-		"a lost answer":          {raidCase{Controller: stagingDell, Faults: []string{"raid-answer-lost"}}, fleet.JobDone, 1},
-		"400 after success":      {raidCase{Controller: bmcsim.HPE, Faults: []string{"raid-late-400"}}, fleet.JobDone, 1},
-		"500 after success":      {raidCase{Controller: bmcsim.Lenovo, Deletes: true, Faults: []string{"raid-late-500"}}, fleet.JobDone, 1},
-		"a failed job":           {raidCase{Controller: bmcsim.Dell, Faults: []string{"raid-job-fails"}}, fleet.JobFailed, 1},
-		"a running OS":           {raidCase{Controller: stagingDell, RunsOS: true}, fleet.JobDone, 1},
-		"death after the commit": {raidCase{Controller: bmcsim.HPE, Mishaps: at("before the request", "kill")}, fleet.JobFailed, 0},
-		"a leader that wakes up": {raidCase{Controller: bmcsim.HPE, Mishaps: at("before the request", "long freeze")}, fleet.JobFailed, 0},
-		"a swap before sending":  {raidCase{Controller: bmcsim.HPE, Mishaps: at("after the approval", "swap")}, fleet.JobFailed, 0},
-		"a swap while staged":    {raidCase{Controller: stagingDell, Mishaps: at("after the request", "swap")}, fleet.JobFailed, 1},
-		"a cancel while staged":  {raidCase{Controller: stagingDell, Mishaps: at("after the request", "cancel and reboot")}, fleet.JobCancelled, 1},
+		"a lost request":                 {raidCase{Controller: bmcsim.Lenovo, Faults: []string{"raid-request-lost"}}, fleet.JobFailed, 1},
+		"a lost answer":                  {raidCase{Controller: bmcsim.Dell, Faults: []string{"raid-answer-lost"}}, fleet.JobDone, 1},
+		"a lost answer for a staged job": {raidCase{Controller: stagingDell, Faults: []string{"raid-answer-lost"}}, fleet.JobFailed, 1},
+		"400 after success":              {raidCase{Controller: bmcsim.HPE, Faults: []string{"raid-late-400"}}, fleet.JobDone, 1},
+		"500 after success":              {raidCase{Controller: bmcsim.Lenovo, Deletes: true, Faults: []string{"raid-late-500"}}, fleet.JobDone, 1},
+		"a failed job":                   {raidCase{Controller: bmcsim.Dell, Faults: []string{"raid-job-fails"}}, fleet.JobFailed, 1},
+		"a running OS":                   {raidCase{Controller: stagingDell, RunsOS: true}, fleet.JobDone, 1},
+		"death after the commit":         {raidCase{Controller: bmcsim.HPE, Mishaps: at("before the request", "kill")}, fleet.JobFailed, 0},
+		"a leader that wakes up":         {raidCase{Controller: bmcsim.HPE, Mishaps: at("before the request", "long freeze")}, fleet.JobFailed, 0},
+		"a swap before sending":          {raidCase{Controller: bmcsim.HPE, Mishaps: at("after the approval", "swap")}, fleet.JobFailed, 0},
+		"a swap while staged":            {raidCase{Controller: stagingDell, Mishaps: at("after the request", "swap")}, fleet.JobFailed, 1},
+		"a cancel while staged":          {raidCase{Controller: stagingDell, Mishaps: at("after the request", "cancel and reboot")}, fleet.JobCancelled, 1},
 		"a cancel before the BMC shows its job": {raidCase{Controller: stagingDell, Faults: []string{"raid-job-hidden"},
 			Mishaps: at("after the request", "cancel and reboot")}, fleet.JobCancelled, 1},
 		"a cancel while it is off":  {raidCase{Controller: stagingDell, Mishaps: at("before the note of powering on", "cancel")}, fleet.JobCancelled, 1},
@@ -298,6 +318,33 @@ func TestRAIDJobsWithOneFault(t *testing.T) {
 		"a power-off after success": {raidCase{Controller: bmcsim.HPE, Mishaps: at("after the request", "power off")}, fleet.JobFailed, 1},
 	} {
 		t.Run(name, func(t *testing.T) { c.want(t, c.stage, c.requests) })
+	}
+}
+
+func TestAnotherAdminsJobIsNeitherRunNorDeleted(t *testing.T) {
+	t.Parallel()
+	for _, cancels := range []bool{false, true} {
+		r := &raidRun{Controller: stagingDell, struck: map[int]bool{}}
+		inJobRig(t, r.config, func(*jobRig) {
+			spec := types.RAIDSpec{Action: hwraid.Create, Level: "1", Drives: strings.Join(approvedDrives, ",")}
+			approval := r.review(spec)
+			r.check(r.bmc.SetFaults("raid-request-lost"))
+			r.must(approval)
+			r.until("the request is lost", time.Minute, func() bool { return len(r.bmc.Storage().Requests) > 0 })
+			other := r.bmc.QueueRAIDJob(r.bmc.Storage().Volumes[0])
+			if cancels {
+				r.must(fleet.CancelBMCJob{MachineID: jobMachine})
+			}
+			time.Sleep(time.Hour)
+			isRebooted := r.try(fleet.AskPower{MachineID: jobMachine, Action: fleet.PowerCycle}) || r.server.bootCount() > 0
+			if state := r.bmc.RAIDJobs()[other]; state != "Scheduled" || isRebooted || path.Base(r.job().RAID.Unidentified) != other {
+				t.Errorf("the other job is %q, and the machine was rebooted: %t; want the job scheduled and named, and no reboot", state, isRebooted)
+			}
+			r.bmc.DeleteRAIDJob(other)
+			if job := r.awaitEnd(); job.Stage != fleet.JobFailed {
+				t.Errorf("got stage %s once the other job is gone, want a failure", job.Stage)
+			}
+		})
 	}
 }
 

@@ -43,6 +43,8 @@ type jobRig struct {
 	pipes   *consensustest.Pipes
 	bmc     *bmcsim.BMC
 	server  *jobServer
+	// carrier, if set, takes the place of connections to the BMC.
+	carrier http.RoundTripper
 
 	stateMu sync.RWMutex
 	state   *fleet.State
@@ -254,6 +256,7 @@ func (l *jobLeader) open(ctx context.Context, t bmc.Target) (bmc.Driver, error) 
 		conn, err := l.rig.pipes.Dial()
 		return nodeConn{conn, l}, err
 	}
+	t.InProcess = l.rig.carrier
 	d, err := bmc.Open(ctx, t)
 	if err != nil {
 		return nil, err

@@ -1,9 +1,9 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -22,11 +22,11 @@ type storageSchedule struct {
 	next   time.Time
 }
 
-// pollStorage reads the drives if that is due. A failure changes nothing, and is shown when a user asks for a reading.
+// pollStorage reads the drives if that is due. The reason for a failure is shown when a user asks for a reading.
 func (j *job) pollStorage(ctx context.Context) {
 	now := time.Now()
 	current := storageSchedule{source: j.m.RAIDSource(), health: j.status.Health, next: now}
-	isQuiet := j.m.RAID != nil && len(j.m.RAID.Faults()) == 0 && current.health == "OK"
+	isQuiet := j.m.RAID != nil && len(j.m.RAID.Faults()) == 0 && j.m.RAID.UnreadSince.IsZero() && current.health == "OK"
 	switch last := j.storage; {
 	case !j.isOn(): // drives are often replaced now
 		j.storage = current
@@ -92,20 +92,20 @@ var (
 func (j *job) readStorage(ctx context.Context) error {
 	reader, canRead := j.driver.(bmc.StorageReader)
 	if !canRead {
-		return &bmc.Error{Kind: bmc.KindRefused,
+		return j.recordStorage(ctx, hwraid.Storage{}, &bmc.Error{Kind: bmc.KindRefused,
 			Text: "reading drives requires Redfish, but the machine is controlled through " + bmc.NameOf(j.reading.Protocol),
-			Hint: "If the BMC has Redfish, run lpmos machine bmc " + j.m.Name + " redfish://ADDRESS"}
+			Hint: "If the BMC has Redfish, run lpmos machine bmc " + j.m.Name + " redfish://ADDRESS"})
 	}
 	reading, stop := j.yieldingToPower(ctx, j.m, j.queue)
 	defer stop(nil)
 	storage, err := reader.Storage(reading)
 	if reading.Err() != nil {
-		return context.Cause(reading)
+		err = context.Cause(reading)
 	}
-	if err != nil {
+	if errors.Is(err, errStorageYielded) || ctx.Err() != nil {
 		return err
 	}
-	return j.recordStorage(ctx, storage)
+	return j.recordStorage(ctx, storage, err)
 }
 
 // yieldingToPower returns a context that ends when a power request needs the BMC, or after storageTimeout.
@@ -135,22 +135,30 @@ func (c *Controller) isNeededForPower(m *fleet.Machine, queue chan struct{}) (is
 	return isNeeded
 }
 
-// recordStorage logs a reading of this session if it differs from the stored one.
-func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage) error {
-	var stored fleet.RAIDReading
-	j.Cluster.View(func(s *fleet.State) {
-		if m := s.Machine(j.m.ID); m != nil && m.RAID != nil {
-			stored = *m.RAID
-		}
-	})
-	if storage.ClearsFaultsBlindly(stored.Storage) {
-		return &bmc.Error{Kind: bmc.KindRefused, Glitch: true, Text: "the BMC does not report the health of a failed drive or volume now",
+// recordStorage logs the result of a reading in this session, if it is news. readErr says why that is incomplete, and
+// is returned.
+func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage, readErr error) error {
+	m := j.m
+	j.Cluster.View(func(s *fleet.State) { m = cmp.Or(s.Machine(m.ID), m) })
+	stored := cmp.Or(m.RAID, &fleet.RAIDReading{})
+	note := fleet.NoteRAID{MachineID: m.ID, Source: j.m.RAIDSource(), Storage: storage,
+		Lost: storage.LostSince(stored.Storage, stored.Lost), Incomplete: readErr != nil}
+	next := m.RAIDAfter(note, j.now())
+	if next == nil || (readErr != nil && !j.isOn()) {
+		return readErr
+	}
+	if !next.EmptySince.IsZero() {
+		readErr = &bmc.Error{Kind: bmc.KindRefused, Glitch: true, Text: "the BMC no longer lists the drives of a controller",
 			Hint: "If the BMC has just restarted, try again in a few minutes."}
 	}
-	lost := storage.LostSince(stored.Storage, stored.Lost)
-	if plain.JSON(storage) == plain.JSON(stored.Storage) && slices.Equal(lost, stored.Lost) {
-		return nil
+	isNews := plain.JSON(next) != plain.JSON(stored)
+	if j.level() < fleet.LevelEvidence { // those nodes would take any reading as the end of the faults that it lacks
+		shown := fleet.RAIDReading{Storage: storage}
+		isNews = readErr == nil && len(shown.Faults()) == len(next.Open) && plain.JSON(storage) != plain.JSON(stored.Storage)
 	}
-	_, err := j.Cluster.Propose(ctx, fleet.NoteRAID{MachineID: j.m.ID, Source: j.m.RAIDSource(), Storage: storage, Lost: lost})
-	return err
+	if !isNews {
+		return readErr
+	}
+	_, err := j.Cluster.Propose(ctx, note)
+	return cmp.Or(readErr, err)
 }

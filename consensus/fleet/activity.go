@@ -32,6 +32,7 @@ const (
 	ActivityRAIDApproval // a RAID change that waits for a second approver
 	ActivityRAIDJob
 	ActivityStagedRAIDJob // one that the BMC may hold, and would run at any boot
+	ActivityFailedJob     // a BIOS or RAID job whose failure nobody has dismissed
 	ActivityPowerAction
 	ActivityCheck
 	ActivityBMCAccount
@@ -79,6 +80,7 @@ func ActivitiesOf(m *Machine, t *Task, rollout string, at time.Time) Activities 
 	if m.BMCJob.IsOpen() {
 		add(activityOfJob(m.BMCJob), true)
 	}
+	add(ActivityFailedJob, m.BMCJob.HasFailed())
 	add(ActivityPowerAction, m.Power.Request.isSwitching())
 	add(ActivityCheck, m.CheckAsked != nil)
 	add(ActivityBMCAccount, m.BMCAccount.IsOpen())
@@ -216,9 +218,11 @@ func (a Activities) describe(activity Activity) (what, fix string) {
 	case ActivityRAIDJob, ActivityStagedRAIDJob:
 		if m.BMCJob.Interruption != "" {
 			return "may still have a RAID job on its BMC that would run at the next boot",
-				"wait until LPMOS has deleted it, or check the BMC's job queue and run " + command("cancel-job %s --force")
+				"wait until that is gone from the BMC's job queue, or check the queue and run " + command("cancel-job %s --force")
 		}
 		return "has an open RAID job", "wait for it, or cancel it with " + command("cancel-job %s")
+	case ActivityFailedJob:
+		return "has a failed BIOS or RAID change", "repeat that change, or dismiss its failure first: " + command("cancel-job %s")
 	case ActivityPowerAction:
 		return "has a power action in progress", "try again when it finishes"
 	case ActivityCheck:

@@ -74,6 +74,7 @@ var activityTable = func() [activityCount][actionCount]cell {
 		ActivityRAIDApproval:        {o, o, o, o, o, o, X, o, X, X, X, o, o, o, o, o},
 		ActivityRAIDJob:             {X, X, X, X, o, o, X, X, X, X, X, o, o, o, o, X},
 		ActivityStagedRAIDJob:       {X, X, X, X, X, o, X, X, X, X, X, o, o, o, o, X},
+		ActivityFailedJob:           {o, o, o, o, o, o, X, X, o, o, o, o, o, o, o, o},
 		ActivityPowerAction:         {o, o, o, o, o, o, X, X, X, X, o, o, o, o, o, o},
 		ActivityCheck:               {o, o, o, o, o, o, o, o, o, X, o, o, o, o, o, o},
 		ActivityBMCAccount:          {o, o, o, o, o, o, o, o, o, X, o, o, o, o, o, o},

@@ -30,6 +30,13 @@ type BMCJob struct {
 	// One of these is set.
 	BIOS *BIOSJob `json:"bios,omitempty"`
 	RAID *RAIDJob `json:"raid,omitempty"`
+
+	// A machine has one job at a time. From LevelEvidence on, these keep what matters of earlier ones.
+
+	// Replaced is the open or failed BIOS job that comes back if the BMC refuses this one's values.
+	Replaced *BMCJob `json:"replaced,omitempty"`
+	// SentRAID is a RAID job that may have changed the volumes since the inventory.
+	SentRAID *BMCJob `json:"sent_raid,omitempty"`
 }
 
 // JobStage is how far a BMCJob has come.
@@ -67,6 +74,7 @@ func (j *BMCJob) Subject() audit.Phrase {
 // editJob returns copies of a machine and of its job, for a command to change.
 func editJob(old *Machine) (*Machine, *BMCJob) {
 	m, j := *old, *old.BMCJob
+	j.Replaced = nil // only the job's first step can bring that back
 	if j.BIOS != nil {
 		j.BIOS = new(*j.BIOS)
 	}
@@ -93,6 +101,8 @@ type NoteBMCJob struct {
 	BootID  string `json:",omitempty"` // of the agent whose inventory was checked, to reach JobStaged
 	// DrivesChanged ends the approval, because the bays of a staged job no longer hold its drives.
 	DrivesChanged bool `json:",omitempty"`
+	// Unidentified is as in RAIDJob. It ends the approval.
+	Unidentified string `json:",omitempty"`
 }
 
 func (b NoteBMCJob) apply(s *State, c Command) (any, error) {
@@ -113,6 +123,9 @@ func (b NoteBMCJob) apply(s *State, c Command) (any, error) {
 	}
 	if b.To.isFinal() {
 		s.endJob(m, b.To, c)
+	}
+	if b.To == JobCancelled && old.BMCJob.Replaced != nil {
+		m.BMCJob = old.BMCJob.Replaced
 	}
 	s.putMachine(m, EventMachine)
 	return m, nil

@@ -53,12 +53,17 @@ func (b NoteBIOSChange) apply(s *State, c Command) (any, error) {
 	if err := s.CheckBIOSChange(b.MachineID, c.At); err != nil {
 		return nil, err
 	}
+	hasJob := s.level >= LevelHistory && b.JobID != "" && b.Job != nil
+	if hasJob {
+		if err := s.CheckNextJob(s.machines[b.MachineID], &BMCJob{BIOS: b.Job}, c.At); err != nil {
+			return nil, err
+		}
+	}
 	var changes []audit.Phrase
 	for _, change := range b.Changes {
 		setting := audit.Phrase{Kind: "bios.setting", Args: audit.Args{"name": change.Name, "old": change.Old, "new": change.New}}
 		changes = append(changes, setting)
 	}
-	hasJob := s.level >= LevelHistory && b.JobID != "" && b.Job != nil
 	if len(changes) > 0 || !hasJob {
 		s.recordMachine(c, s.machines[b.MachineID], audit.Fact{Kind: "bios.change_requested", Args: audit.Args{"changes": changes}})
 	}
@@ -66,7 +71,7 @@ func (b NoteBIOSChange) apply(s *State, c Command) (any, error) {
 		return nil, nil
 	}
 	m := *s.machines[b.MachineID]
-	m.BMCJob = &BMCJob{ID: b.JobID, By: plain.Who(c.Actor), At: c.At, Stage: JobStaged, BIOS: new(*b.Job)}
+	s.setJob(&m, &BMCJob{ID: b.JobID, By: plain.Who(c.Actor), At: c.At, Stage: JobStaged, BIOS: new(*b.Job)})
 	m.BMCJob.BIOS.OutOfService = m.OutOfService != ""
 	if b.Booting {
 		m.BMCJob.Stage, m.BMCJob.Deadline = JobBooting, c.At.Add(b.Job.Timeout)
@@ -128,5 +133,5 @@ func (s *State) CheckBIOSChange(machineID string, at time.Time) error {
 	if s.level < LevelEvidence {
 		return s.checkBIOSChangeAtLevel11(m, at)
 	}
-	return s.Activities(m, at).Check(ActionBIOS)
+	return s.Activities(m, at).Without(ActivityFailedJob).Check(ActionBIOS) // that is for CheckNextJob
 }

@@ -20,6 +20,8 @@ const (
 	jobLostBMC     = "job_lost_bmc"
 	jobOtherDrives = "job_other_drives"
 	jobInDoubt     = "ids_in_conflict"
+
+	jobUnidentified = "job_unidentified"
 )
 
 // WasCancelled reports whether an admin has ended the job's approval.

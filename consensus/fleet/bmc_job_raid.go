@@ -25,10 +25,15 @@ type RAIDJob struct {
 	HasData bool `json:"has_data,omitempty"`
 	// Disks are those of the inventory that the change is known to replace.
 	Disks []wire.DiskID `json:"disks,omitempty"`
+	// Candidates are set instead if a deleted volume may be any one of several disks. They need LevelEvidence.
+	Candidates []wire.DiskID `json:"candidates,omitempty"`
 	// BootID is that of the last agent whose inventory predates the change. It is set before the request is sent.
 	BootID string `json:"boot_id,omitempty"`
 	// BMCTask is the URI of the BMC's own job, if that is known.
 	BMCTask string `json:"bmc_task,omitempty"`
+	// Unidentified is the URI of a job that the BMC has queued while BMCTask is unknown. It may be another admin's, so
+	// LPMOS neither runs nor deletes it. It needs LevelEvidence.
+	Unidentified string `json:"unidentified,omitempty"`
 	// Applied says that the change was read back.
 	Applied bool `json:"applied,omitempty"`
 }
@@ -52,15 +57,6 @@ func (j *BMCJob) HoldsMachine() bool { return j.IsOpen() && j.RAID != nil && j.S
 func (m *Machine) LeavesForRAID() bool {
 	j := m.BMCJob
 	return j.HoldsMachine() && j.Stage == JobBooting && j.Interruption == "" && m.BootID == j.RAID.BootID
-}
-
-// predatesRAIDChange reports whether a volume may have been created or deleted since the machine's inventory.
-func (m *Machine) predatesRAIDChange() bool {
-	j := m.BMCJob
-	if j == nil || j.RAID == nil || m.BootID == "" || m.BootID != j.RAID.BootID {
-		return false
-	}
-	return m.Installed == nil || m.Installed.At.Before(j.At) // an install has checked the inventory
 }
 
 // needOfRAIDJob is the network boot before the change, or the one after it.
@@ -94,10 +90,15 @@ func (s *State) stepRAIDJob(m *Machine, b NoteBMCJob, c Command) error {
 	}
 	if b.Applied && !j.RAID.Applied {
 		j.RAID.Applied, j.Problem, j.Deadline = true, "", c.At.Add(raidStageTime)
-		s.forgetOSOn(m, j.RAID.Disks)
+		s.forgetOSOn(m, j.RAID, j.RAID.Disks)
+	}
+	if s.level >= LevelEvidence && b.Unidentified != "" {
+		j.RAID.Unidentified = plain.Cut(b.Unidentified)
 	}
 	switch {
 	case b.To.isFinal() || j.Interruption != "":
+	case j.MayBeStaged() && j.RAID.Unidentified != "":
+		s.interruptRAIDJob(m, jobUnidentified, c)
 	case j.MayBeStaged() && b.DrivesChanged:
 		s.interruptRAIDJob(m, jobOtherDrives, c)
 	case j.MayBeStaged() && j.IsLate(c.At):
@@ -145,9 +146,12 @@ func (s *State) interruptRAIDJob(m *Machine, why string, c Command) {
 }
 
 // forgetOSOn follows the loss of disks to a RAID change. Nothing was erased, so no certificate is issued.
-func (s *State) forgetOSOn(m *Machine, gone []wire.DiskID) {
+func (s *State) forgetOSOn(m *Machine, by *RAIDJob, gone []wire.DiskID) {
 	isGone := func(id wire.DiskID) bool { return slices.Contains(gone, id) }
 	hasLostOS := (m.Installed != nil && isGone(m.Installed.Disk)) || slices.ContainsFunc(m.InstallerDisks, isGone)
+	if hasLostOS && s.level >= LevelEvidence {
+		m.Inherited = s.inheritOwn(m, by.Change)
+	}
 	if hasLostOS {
 		m.Installed, m.KeptSpec, m.LastBoot, m.InstallerDisks = nil, nil, nil, nil
 		m.StorageKey, m.FastBootKey, m.WrittenBy = "", "", ""
@@ -157,6 +161,12 @@ func (s *State) forgetOSOn(m *Machine, gone []wire.DiskID) {
 	}
 }
 
+// explainsLoss reports whether the job was approved for the data of a disk that a new inventory lacks.
+func (r *RAIDJob) explainsLoss(id wire.DiskID, inv *wire.Inventory) bool {
+	gone := disksExcept(r.Candidates, func(other wire.DiskID) bool { return findDisk(inv.Disks, other) != nil })
+	return slices.Contains(r.Disks, id) || slices.Equal(gone, []wire.DiskID{id})
+}
+
 // RAIDPlan is what was reviewed for one machine. The node that proposes it has read the BMC.
 type RAIDPlan struct {
 	BatchPlan
@@ -164,6 +174,8 @@ type RAIDPlan struct {
 	Change   hwraid.Change
 	Drives   []wire.PlanDisk // the members, with what the agent has seen on them
 	Replaced []wire.DiskID   `json:",omitempty"` // as in RAIDJob.Disks
+
+	Candidates []wire.DiskID `json:",omitempty"` // as in RAIDJob
 }
 
 // Consent returns the plan and its hash, without any approval.
@@ -191,7 +203,7 @@ func (s *State) CheckRAIDChange(m *Machine, at time.Time) error {
 	if !m.HasBMC() || !m.Power.Verified {
 		return m.errNoVerifiedBMC()
 	}
-	return s.Activities(m, at).Check(ActionRAID)
+	return s.Activities(m, at).Without(ActivityFailedJob).Check(ActionRAID) // that is for CheckNextJob
 }
 
 func (m *Machine) errNoVerifiedBMC() error {
@@ -269,6 +281,12 @@ func (s *State) signRAIDPlan(p RAIDPlan, restart bool, whySecond string, c Comma
 	j := &BMCJob{ID: p.JobID, By: plain.Who(c.Actor), At: c.At, Stage: JobApproving, Consent: p.Consent(),
 		RAID: &RAIDJob{Change: p.Change, HasData: p.HasData, Disks: p.Replaced}}
 	j.Restart = restart
+	if s.level >= LevelEvidence {
+		j.RAID.Candidates = p.Candidates
+	}
+	if err := s.CheckNextJob(m, j, c.At); err != nil {
+		return nil, err
+	}
 	if old := m.BMCJob; old.IsOpen() && old.PlanHash == j.PlanHash && old.ValidFirstApproval(c.At) != nil {
 		j.ID, j.By, j.At, j.FirstApproval = old.ID, old.By, old.At, old.FirstApproval
 		j.RAID.HasData = p.HasData && old.RAID.HasData
@@ -281,7 +299,7 @@ func (s *State) signRAIDPlan(p RAIDPlan, restart bool, whySecond string, c Comma
 	if err := s.sign(a, whySecond, c); err != nil {
 		return nil, err
 	}
-	m.BMCJob = j
+	s.setJob(m, j)
 	if m.Held == nil {
 		m.Netboots = 0 // earlier boots were not for this job
 	}

@@ -83,6 +83,8 @@ type CertifiedDisk struct {
 	Status      string            `json:"status,omitempty" doc:"Last raw status that the disk returned for its built-in erase command"`
 	Problem     string            `json:"problem,omitempty"`
 	LastSeen    time.Time         `json:"last_seen,omitzero" doc:"Time of the last progress report, if the erase was cancelled or interrupted"`
+
+	LeftZeros bool `json:"left_zeros,omitempty" doc:"Whether every place of a marker read as zeros after the disk's built-in erase command. An overwrite always leaves zeros"`
 }
 
 // NotErasedReason says why a disk is not certified.

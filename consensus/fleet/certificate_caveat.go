@@ -104,10 +104,14 @@ func (s *State) caveatInReport(e *EraseCertificate, m *Machine) (gravest *Caveat
 	return gravest
 }
 
-// isContradictedBy reports whether a report shows a write after the erase. Only an overwrite is known to leave zeros
-// throughout, so samples say nothing about other commands.
+// isContradictedBy reports whether a report shows a write after the erase. Samples count only if the erase is known
+// to have left zeros.
 func (d *CertifiedDisk) isContradictedBy(now wire.Disk) bool {
-	return isWrittenAfter(d.Command, now.Contents) || (d.Command == wire.CommandOverwrite && now.Residue == wire.ResidueFound)
+	command := d.Command
+	if d.LeftZeros {
+		command = wire.CommandOverwrite
+	}
+	return isWrittenAfter(command, now.Contents) || (command == wire.CommandOverwrite && now.Residue == wire.ResidueFound)
 }
 
 // caveatInRecord finds what a machine's record still shows of the time since an erase. It stands in for the

@@ -208,6 +208,7 @@ func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 		d.Why = WhyUnverified
 	default:
 		d.Achieved = achieved
+		d.LeftZeros = last.LeftZeros
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 	switch {
 	case m.Expected():
 		return "it has never reported its disks"
-	case m.predatesRAIDChange():
+	case m.raidJobSinceInventory() != nil:
 		return "its RAID volumes may have changed since the last inventory"
 	case m.WrittenBy != "":
 		return "profile " + m.WrittenBy + " may have written to its disks since the last inventory"

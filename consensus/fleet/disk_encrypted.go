@@ -41,6 +41,16 @@ func (s *State) disksNeedingNoClear(m *Machine) (ids []wire.DiskID) {
 	return ids
 }
 
+// UsedBlankDisks returns the disks that look blank, but may still hold data.
+func (s *State) UsedBlankDisks(m *Machine) (ids []wire.DiskID) {
+	for _, d := range m.localDisks() {
+		if d.Contents.Blank() && !s.isEmpty(m, d) {
+			ids = append(ids, d.ID())
+		}
+	}
+	return ids
+}
+
 // isEmpty reports whether a disk is known to hold no data at all.
 func (s *State) isEmpty(m *Machine, d wire.Disk) bool {
 	if !d.Contents.Blank() || (s.level < LevelHistory && s.wasNeverErased(m, d)) {

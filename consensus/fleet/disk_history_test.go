@@ -44,6 +44,22 @@ func TestPoolsAndEncryptedInstallsReadOneHistory(t *testing.T) {
 			r.eraseWith("e1", Settings{Erase: wire.ErasePurge})
 			r.rebootWith(blankDiskA(wire.ResidueFound))
 		}},
+		"purged to zeros, and written": {clears: true, erases: true, past: func(r *rig) {
+			d := usedDiskA()
+			d.Erasing = &wire.EraseOffer{Commands: []wire.EraseCommand{wire.CommandSanitizeCrypto}}
+			r.rebootWith(d)
+			disks := r.startErase("e1", Settings{Erase: wire.ErasePurge})
+			disks[0].LeftZeros = true
+			end := r.finish("e1", nil)
+			end.Disks = disks
+			r.must(end)
+			r.rebootWith(blankDiskA(wire.ResidueFound))
+		}},
+		"a new RAID volume": {clears: true, erases: true, past: func(r *rig) {
+			volume := blankDiskA("")
+			volume.Erasing = &wire.EraseOffer{RAID: "megaraid_sas"}
+			r.rebootWith(volume)
+		}},
 		"encrypted": {past: encrypt, erases: true},
 		"encrypted and forgotten": {erases: true, past: func(r *rig) {
 			encrypt(r)
@@ -63,6 +79,9 @@ func TestPoolsAndEncryptedInstallsReadOneHistory(t *testing.T) {
 			r := readyToEncrypt(t, blank)
 			c.past(r)
 			wantSame(t, "clears", r.plansClear(encrypted), c.clears)
+			if m := r.machine("m1"); m.Inventory.Disks[0].Contents.Blank() {
+				wantSame(t, "--follow prompts", len(r.s.UsedBlankDisks(m)) > 0, c.clears)
+			}
 			r.must(labWith("m1"))
 			wantSame(t, "erases", r.s.IsErasedOnApproval(r.machine("m1")), c.erases)
 		})

@@ -15,3 +15,13 @@ func withoutGroups(inv wire.Inventory) wire.Inventory {
 	}
 	return inv
 }
+
+// erasuresAtLevel drops what nodes below LevelEvidence do not store. It changes the list.
+func (s *State) erasuresAtLevel(disks []wire.DiskErasure) []wire.DiskErasure {
+	if s.level < LevelEvidence {
+		for i := range disks {
+			disks[i].LeftZeros = false
+		}
+	}
+	return disks
+}

@@ -48,7 +48,8 @@ const (
 	// It also has approvals for the next boot, the network backends of images, and preconditions for replacing and cancelling.
 	// It also has tasks that run a profile's installer, and the IPv6 networks of nodes.
 	LevelHistory = 11
-	// LevelEvidence has installers that are judged by the answer files that they get, and the architecture of a profile's kernel.
+	// LevelEvidence judges installers by the answer files that they get, and has the table of activities. Only evidence
+	// ends a RAID fault, makes a disk clean, or makes a BMC's job ours.
 	LevelEvidence = 12
 
 	// Level is the highest level that this build supports.

@@ -66,6 +66,9 @@ func (m *Machine) listErasedDisks(known []ErasedDisk) {
 func (m *Machine) markErased(t *Task) {
 	m.Installed, m.KeptSpec, m.LastBoot = nil, nil, nil
 	m.InstallerDisks = nil
+	if !m.IsUninstalledSpare() {
+		m.Inherited = nil
+	}
 	m.StorageKey, m.FastBootKey = "", ""
 	m.Unfinished, m.HalfErased, m.Begun = false, false, nil
 	m.Erased = &Erased{TaskID: t.ID, Method: t.Plan.Erasure.Method, At: t.FinishedAt, Disks: len(t.Plan.Disks()),

@@ -33,6 +33,8 @@ const (
 	FaultRAIDDrive     FaultKind = "raid_drive"
 	FaultRAIDVolume    FaultKind = "raid_volume"
 	FaultBMC           FaultKind = "bmc" // it calls the machine's health Critical
+
+	FaultRAIDController FaultKind = "raid_controller" // needs LevelEvidence
 )
 
 func (f Fault) samePart(other Fault) bool {

@@ -71,9 +71,9 @@ func (s *State) followHardware(old, m *Machine, partChanges []HardwareChange, c 
 			m.HoldersData = true // a disk may be back from another machine
 		}
 		isReplaced := false // by a RAID change that was approved for its data
-		if h.Part == PartDisk && h.Is == "" && old.predatesRAIDChange() {
-			s.forgetOSOn(m, []wire.DiskID{h.Disk})
-			isReplaced = slices.Contains(old.BMCJob.RAID.Disks, h.Disk)
+		if job := old.raidJobSinceInventory(); h.Part == PartDisk && h.Is == "" && job != nil {
+			s.forgetOSOn(m, job.RAID, []wire.DiskID{h.Disk})
+			isReplaced = job.RAID.explainsLoss(h.Disk, m.Inventory)
 		}
 		if h.HadData && !isReplaced {
 			m.MissingDisks = newest(m.MissingDisks, h.Disk)

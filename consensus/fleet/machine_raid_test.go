@@ -25,7 +25,12 @@ func (r *rig) raidNote(id string, storage hwraid.Storage) NoteRAID {
 
 func anyRAIDBody(t *rapid.T, r *rig, machine string) Body {
 	health := rapid.SampledFrom([]hwraid.Health{hwraid.OK, hwraid.Warning, hwraid.Failed})
-	return r.raidNote(machine, mirrorWith(health.Draw(t, "volume"), hwraid.OK, health.Draw(t, "drive")))
+	note := r.raidNote(machine, mirrorWith(health.Draw(t, "volume"), hwraid.OK, health.Draw(t, "drive")))
+	if r.s.level >= LevelEvidence {
+		note.Incomplete = evenly(t, "incomplete", false, false, true)
+		note.Storage.Controllers[0].ID = evenly(t, "controller", "c", "c", "other")
+	}
+	return note
 }
 
 func raidInLog(r *rig, do func(Body)) {
@@ -62,20 +67,23 @@ func TestRAIDFaultsAreAcceptedUntilTheyAreRepaired(t *testing.T) {
 	wantSame(t, "unaccepted faults after a relapse", len(read(hwraid.Degraded, hwraid.OK, hwraid.Failing).UnacceptedFaults()), 2)
 }
 
-func TestARAIDReadingBelongsToOneBMC(t *testing.T) {
+func TestARAIDReadingBelongsToOneBMCAtAnyAddress(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]func(rolloutRig) Body{
-		"address": func(rolloutRig) Body { return PutBMC{MachineID: "m0", Address: new("10.0.9.77")} },
-		"identity": func(r rolloutRig) Body {
-			return NotePower{MachineID: "m0", Seq: r.machine("m0").Power.Seq, Reading: PowerReading{State: PowerOn},
-				Identity: &BMCIdentity{Serials: []string{"OTHER"}}}
-		},
-	} {
-		r := newRollout(t, Level, RollPlan{AtATime: 1})
-		note := r.raidNote("m0", mirrorWith(hwraid.Degraded, hwraid.OK, hwraid.Failed))
-		r.must(steerRollout(BatchCancel), note)
-		r.must(change(r))
-		wantSame(t, name+": the reading is kept", r.machine("m0").RAID != nil, false)
-		r.refused(Conflict, note)
+	r := withVerifiedBMC(t)
+	identifies := func(serial string) {
+		r.must(NotePower{MachineID: "m1", Seq: r.power().Seq, Reading: PowerReading{State: PowerOn}, Identity: &BMCIdentity{Serials: []string{serial}}})
 	}
+	identifies("FIRST")
+	note := r.raidNote("m1", mirrorWith(hwraid.Degraded, hwraid.OK, hwraid.Failed))
+	r.must(note)
+	for _, address := range []string{"10.0.9.77", "", "10.0.9.78"} {
+		r.must(PutBMC{MachineID: "m1", Address: &address})
+		r.refused(Conflict, note)
+		wantSame(t, "faults at the address "+address, len(r.machine("m1").Faults()), 2)
+		wantSame(t, "the drives count as unread", r.machine("m1").RAID.UnreadSince.IsZero(), false)
+	}
+	identifies("FIRST")
+	wantSame(t, "faults once the BMC is found again", len(r.machine("m1").Faults()), 2)
+	identifies("OTHER")
+	wantSame(t, "the reading of another BMC is kept", r.machine("m1").RAID != nil, false)
 }

@@ -13,6 +13,7 @@ import (
 type ReplaceMachine struct {
 	MachineID, SpareID string
 	Hash               string // of the Replacement that was confirmed
+	RAIDLevel          string `json:",omitempty"` // of the old machine's OS disk, if it is a volume
 }
 
 // Replaced identifies the machine whose role a spare has taken over.
@@ -70,10 +71,13 @@ func (s *State) PlanReplacement(b ReplaceMachine) (*Replacement, error) {
 			"or if it has been moved, run lpmos machine set %[1]s --region %[4]s", spare.Name, r.After.RegionID, address, old.RegionID)
 	}
 	r.After.Replaced = &Replaced{MachineID: old.ID, MACs: old.IDs.MACs, Address: Record{Address: address}.IP()}
-	if old.Inherited != nil {
+	if old.IsUninstalledSpare() {
 		r.After.Replaced.MACs = slices.Concat(old.IDs.MACs, old.Replaced.MACs)
 	}
 	r.After.Inherited = s.inheritFrom(old)
+	if s.level >= LevelEvidence {
+		r.After.Inherited.RAIDLevel = b.RAIDLevel
+	}
 	r.changes = recordChanges(spare, r.After)
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))

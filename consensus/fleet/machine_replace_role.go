@@ -6,17 +6,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // This file tells a machine's role, which a spare takes over, from what belongs to its hardware.
 // TestEveryFieldMovesOrStays has the decision for each field.
 
-// Inherited is what the next install of a spare starts from. Unlike KeptSpec, it outlasts an erase or a RAID change,
-// which a spare often needs first.
+// Inherited is what the next install of a spare starts from, or of a machine whose OS volume was deleted. Unlike
+// KeptSpec, it outlasts a RAID change and a spare's erase, which a spare often needs first.
 type Inherited struct {
 	Spec      *Spec `json:"spec,omitempty"` // nil if the old machine had no saved settings
 	Encrypted bool  `json:"encrypted,omitempty"`
+
+	// Own says that the machine is no spare, and RAIDLevel is that of the old OS's volume. They need LevelEvidence.
+	Own       bool   `json:"own,omitempty"`
+	RAIDLevel string `json:"raid_level,omitempty"`
 }
 
 // hardwareLabels say where a server is mounted, which one it is, or what state it is in. They have no separators.
@@ -67,6 +72,27 @@ func (s *State) inheritFrom(old *Machine) *Inherited {
 	in.Spec = &Spec{Settings: set, Preset: saved.Preset, Overrides: saved.Overrides}
 	return in
 }
+
+// inheritOwn returns the saved settings of a machine that loses its OS disk to a RAID change. Its other disks stay.
+func (s *State) inheritOwn(m *Machine, change hwraid.Change) *Inherited {
+	saved, isKnown := s.InstalledWith(m)
+	if !isKnown {
+		return nil
+	}
+	set := saved.Settings
+	if !settings.IsDiskRule(set.Disk) {
+		set.Disk = ""
+	}
+	set.EraseOthers, set.OldData = "", ""
+	in := &Inherited{Spec: &Spec{Settings: set, Preset: saved.Preset, Overrides: saved.Overrides}, Encrypted: m.needsEncryption(), Own: true}
+	if change.Action == hwraid.Delete {
+		in.RAIDLevel = change.Level
+	}
+	return in
+}
+
+// IsUninstalledSpare reports whether the machine has replaced another, and has yet to be installed.
+func (m *Machine) IsUninstalledSpare() bool { return m.Inherited != nil && !m.Inherited.Own }
 
 // needsEncryption reports whether an unencrypted install has to be confirmed.
 func (m *Machine) needsEncryption() bool {

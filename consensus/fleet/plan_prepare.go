@@ -37,7 +37,7 @@ func (s *State) CheckEncryption(m *Machine, spec Spec) error {
 // disksMayHoldOS is for boot decisions, which no rule makes.
 func disksMayHoldOS(m *Machine) bool {
 	view := m.ForPlanner()
-	if m.RAID != nil && m.RAID.IsUnconfigured() { // so its controllers hide nothing that could boot
+	if m.RAID != nil && !m.RAID.Incomplete && m.RAID.IsUnconfigured() { // so its controllers hide nothing that could boot
 		inv := *m.Inventory
 		inv.Hidden = slices.DeleteFunc(slices.Clone(inv.Hidden), func(h wire.HiddenStorage) bool { return h.Kind == wire.HiddenRAID })
 		view.Inventory = &inv

@@ -39,6 +39,8 @@ func (s *State) isCertifiedOrNew(m *Machine, d wire.Disk) bool {
 		return s.vouchesFor(e, erased) && (s.level < LevelHistory || !erased.isContradictedBy(d))
 	case s.latestCertificate(m) != nil, !d.Contents.Blank():
 		return false
+	case s.level >= LevelEvidence && mediaOf(d) == MediaRAID: // it has a new ID, but its drives may be used
+		return false
 	}
 	return s.level < LevelHistory || (m.Sampled && d.Residue == "")
 }

@@ -144,6 +144,10 @@ func (m *Machine) name(text string, at time.Time) {
 func (s *State) failPower(m *Machine, problem PowerProblem, reported bool, c Command) {
 	p, r := &m.Power, m.Power.Request
 	problem.Text, problem.Hint = plain.Cut(problem.Text), plain.Cut(problem.Hint)
+	if s.level >= LevelEvidence && r.NetbootOptional && !s.needOf(m).exists() && !s.tasks[m.TaskID].IsErasing() {
+		r = new(*r) // its task has started without it, so only the user's own request has failed
+		r.NetbootOptional = false
+	}
 	agentGoesOn := r.For != "" && m.RunsAgent() && r.Step == PowerCheck // it needs no BMC
 	if r.Switches() && !agentGoesOn {
 		problem.Stopped, p.Earlier = r, nil

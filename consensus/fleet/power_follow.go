@@ -146,6 +146,10 @@ func (s *State) followMachine(old *Machine, c Command) {
 		if m.IDConflict == "" {
 			m.Power.noteNetboot(n, c.At)
 		}
+		// The machine has outrun the shutdown. If it goes off after all, it is still started again.
+		if s.level >= LevelEvidence && m.IDConflict == "" && m.Power.Request.isStopping() && m.Power.Shutdown == ShutdownSent {
+			m.Power.Shutdown = ShutdownIgnored
+		}
 	case LeaveAgent:
 		agentLeft = m.NextBoot != nil || s.tasks[m.TaskID].LeavesForInstaller() || m.LeavesForRAID()
 	case NotePower:
@@ -162,7 +166,7 @@ func (s *State) followMachine(old *Machine, c Command) {
 		m.Power.startFor(n, agentLeft, onTrust, c.At)
 		m.bringBack(c.At)
 	}
-	if m.Power.Seq != old.Power.Seq || m.Power.Served != old.Power.Served {
+	if m.Power.Seq != old.Power.Seq || m.Power.Served != old.Power.Served || m.Power.Shutdown != old.Power.Shutdown {
 		s.putMachine(&m, EventMachine)
 	}
 	// The task carries the failure to its batch, which would otherwise wait for ever.

@@ -316,7 +316,7 @@ func (s *State) indexTask(t *Task) {
 
 func (s *State) putMachine(m *Machine, event EventType) {
 	old := s.machines[m.ID]
-	m.dropForeignRAID(old)
+	s.followRAIDSource(old, m)
 	m.forgetMendedFaults()
 	m.dropUsedInheritance()
 	s.stampAllocation(old, m)

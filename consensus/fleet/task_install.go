@@ -125,7 +125,7 @@ func (b Advance) apply(s *State, c Command) (any, error) {
 		}
 		t := old.clone()
 		p := s.StoredProgress(it.Progress)
-		p.Disks = old.WithReported(p.Disks)
+		p.Disks = s.erasuresAtLevel(old.WithReported(p.Disks))
 		t.Progress = &p
 		t.UpdatedAt = c.At
 		s.hearDisks(t, c.At)
@@ -196,7 +196,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	}
 	if t.Progress != nil {
 		last := *t.Progress
-		last.Disks = t.WithReported(b.Disks)
+		last.Disks = s.erasuresAtLevel(t.WithReported(b.Disks))
 		t.Progress = &last
 		s.hearDisks(t, c.At)
 	}

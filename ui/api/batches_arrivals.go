@@ -35,8 +35,10 @@ func (s *Server) refuseAllButArrivals(d *batchDraft) {
 		switch err := m.CheckUnclaimed(); {
 		case err != nil:
 			row.err = err
-		case m.Inherited != nil: // it may match the filter only because of the labels that it took over
+		case m.IsUninstalledSpare(): // it may match the filter only because of the labels that it took over
 			row.err = fmt.Errorf("machine %s has replaced another machine; to install it, run lpmos reinstall %[1]s", m.Name)
+		case m.Inherited != nil:
+			row.err = fmt.Errorf("machine %s has saved settings from before its RAID change; to install it, run lpmos reinstall %[1]s", m.Name)
 		case !isArrival(present, m):
 			row.err = cmp.Or(row.err, fmt.Errorf("machine %s is no longer idle in the agent", m.Name))
 		}

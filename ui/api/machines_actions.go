@@ -65,6 +65,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		if planned.warning != "" {
 			out[i].Warnings = []string{planned.warning}
 		}
+		if pending := view.PendingBIOSText(m); pending != "" && planned.effect.Boots() {
+			out[i].Warnings = append(out[i].Warnings, pending)
+		}
 		if planned.effect.ShutsDown() {
 			shutdowns.add(m)
 			planned.effect.Unverified = view.UnverifiedText(m)

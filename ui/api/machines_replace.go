@@ -11,8 +11,10 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/checkup"
 )
 
 type replaceIn struct {
@@ -30,7 +32,7 @@ func (s *Server) replaceMachine(ctx context.Context, in *replaceIn) (*struct{ Bo
 	if err != nil {
 		return nil, err
 	}
-	command := fleet.ReplaceMachine{MachineID: old.ID, SpareID: spare.ID, Hash: in.Body.PlanHash}
+	command := fleet.ReplaceMachine{MachineID: old.ID, SpareID: spare.ID, Hash: in.Body.PlanHash, RAIDLevel: raidLevelOfOS(old)}
 	var plan *fleet.Replacement
 	var v types.Replacement
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -53,6 +55,21 @@ func (s *Server) replaceMachine(ctx context.Context, in *replaceIn) (*struct{ Bo
 		_, err = s.cfg.Cluster.Propose(ctx, command)
 	}
 	return &struct{ Body types.Replacement }{v}, err
+}
+
+// raidLevelOfOS is "" unless the machine's OS is, or was meant to be, on a hardware RAID volume.
+func raidLevelOfOS(m *fleet.Machine) string {
+	switch {
+	case m.Installed != nil:
+		return checkup.RAIDLevel(m, m.Installed.Disk)
+	case m.Inherited != nil:
+		return m.Inherited.RAIDLevel
+	}
+	return ""
+}
+
+func hasVolumeOfLevel(m *fleet.Machine, level string) bool {
+	return m.RAID != nil && slices.ContainsFunc(m.RAID.AllVolumes(), func(v hwraid.Volume) bool { return v.Level == level })
 }
 
 // checkSilent refuses a machine that is alive, and reports whether a node has just probed it.
@@ -87,6 +104,9 @@ func replacementView(st *fleet.State, r *fleet.Replacement) types.Replacement {
 	warnIf(v.Settings == "", "%s has no preset or saved settings, so use lpmos install instead of lpmos reinstall", v.Name)
 	warnIf(!r.Served, "LPMOS does not lease %s its IP address; if another DHCP server reserves one, change the MAC there", v.Name)
 	warnIf(r.Spare.OutOfService != "", "the spare is out of service; before you install it, run lpmos machine set %s --in-service", v.Name)
+	level := r.After.Inherited.RAIDLevel
+	warnIf(level != "" && !hasVolumeOfLevel(r.Spare, level),
+		"the old OS was on a RAID %s volume, and the spare is not known to have one; before you install it, see lpmos machine raid %s", level, v.Name)
 	warnIf(r.Old.EveryBoot != nil, "the spare does not take over the profile that %s boots every time", v.Name)
 	warnIf(st.KeyRing(r.Old.ID) != nil, "the recovery key of the old disks is kept: lpmos machine recovery-key %s", v.OldID)
 	warnIf(view.HasInstalledOS(r.Old), "the old disks keep their OS, with its hostname and any static IP; keep them off the network")
@@ -149,7 +169,7 @@ func replacedMACIn(file string, spare *fleet.Machine) string {
 // checkInheritedNetwork refuses a network file that was written for the replaced machine, because the spare would
 // boot without a network. asked has the settings of the request itself.
 func checkInheritedNetwork(m *fleet.Machine, sp fleet.Spec, asked fleet.Settings) error {
-	if m.Inherited == nil || asked.NetworkConfig != "" {
+	if !m.IsUninstalledSpare() || asked.NetworkConfig != "" {
 		return nil
 	}
 	mac := replacedMACIn(sp.NetworkConfig, m)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -103,14 +102,12 @@ func raidOf(m *fleet.Machine) types.RAID {
 		return r
 	}
 	r.Storage, r.Lost, r.ChangedAt = m.RAID.Storage, m.RAID.Lost, m.RAID.ChangedAt
+	r.Incomplete = m.RAID.Incomplete
 	r.Faults = checkup.Describe(m.RAID.Faults(), m)
 	if m.Inventory == nil {
 		return r
 	}
-	var volumes []hwraid.Volume
-	for _, c := range r.Controllers {
-		volumes = append(volumes, c.Volumes...)
-	}
+	volumes := r.AllVolumes()
 	for _, c := range r.Controllers {
 		for _, v := range c.Volumes {
 			if d := checkup.VolumeDisk(v, volumes, m.Inventory.Disks); d != nil {

@@ -105,6 +105,7 @@ func (s *Server) draftRAIDRow(st *fleet.State, m *fleet.Machine, plan fleet.RAID
 		t.FirstApproval = j.FirstApproval
 	}
 	row := &draftRow{machine: m, task: t, err: st.CheckRAIDChange(m, s.cfg.Now())}
+	row.err = cmp.Or(row.err, st.CheckNextJob(m, &fleet.BMCJob{RAID: &fleet.RAIDJob{Change: plan.Change}}, s.cfg.Now()))
 	if row.err == nil && !restart && s.startOf(m, true).Change() == fleet.ChangeRestart {
 		row.err = errors.New("machine " + m.Name + " is not waiting in the agent, and may be running an OS; to reboot it, add --restart")
 	}
@@ -129,7 +130,7 @@ func (s *Server) reviewRAID(ctx context.Context, in *struct{ Body types.RAIDRequ
 		case d.reviews[i].Unchanged:
 			v.Machines[i] = types.ReviewRow{MachineID: row.machine.ID, Name: row.machine.Name, Hostname: row.machine.Name, RAID: &d.reviews[i]}
 		default:
-			showAsRAIDChange(&v.Machines[i], &d.reviews[i])
+			showAsRAIDChange(&v.Machines[i], &d.reviews[i], view.OneOfDisks(row.machine, d.plans[i].Candidates))
 			consents = append(consents, &row.task.Consent)
 		}
 	}
@@ -139,15 +140,17 @@ func (s *Server) reviewRAID(ctx context.Context, in *struct{ Body types.RAIDRequ
 	return &reviewOut{v}, nil
 }
 
-// showAsRAIDChange lists the drives as used, because nothing erases them.
-func showAsRAIDChange(row *types.ReviewRow, review *types.RAIDReview) {
+// showAsRAIDChange lists the drives as used, because nothing erases them. candidates describes the disks that a
+// deleted volume may be, or is "".
+func showAsRAIDChange(row *types.ReviewRow, review *types.RAIDReview, candidates string) {
 	becomes, leftover := "part of the new RAID "+review.Change.Level, "the new volume may show old data, because its drives are not erased"
 	if review.Change.Action == hwraid.Delete {
 		becomes, leftover = "unused", "the volume's data is lost but not erased, so it may be recovered from the drives"
 	}
 	for i, d := range row.Emptied {
 		if d.Contents.Unreadable == hwraid.MayHoldData {
-			d.ContentsText, row.DiskContents[i].Text = hwraid.MayHoldData, hwraid.MayHoldData
+			d.ContentsText = cmp.Or(candidates, hwraid.MayHoldData)
+			row.DiskContents[i].Text = d.ContentsText
 		}
 		d.Emptied = false
 		row.Used = append(row.Used, types.UsedDisk{PlanDisk: d.PlanDisk, ContentsText: d.ContentsText, Becomes: becomes})

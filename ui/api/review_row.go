@@ -91,6 +91,8 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	if inv := m.Inventory; inv != nil {
 		v.HiddenDisks = planner.MayHideDisks(inv) || len(inv.UnusableDisks()) > 0
 	}
+	v.UsedBlank = st.UsedBlankDisks(m)
+	addWarnings(&v, view.RAIDLevelNotices(m, plan))
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
 	v.NetworkLines, v.AllNotes = finding.NetworkLines(plan, v.AllNotes)

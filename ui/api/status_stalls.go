@@ -50,7 +50,7 @@ func (r stallMemory) OfMachine(m *fleet.Machine) *types.Stall {
 		return nil
 	}
 	stall := r.server.forgottenStall(m.IDs.MACs)
-	if stall == nil || isSetAside(m, stall) || r.server.hasBootedSince(m, stall.At) {
+	if stall == nil || isSetAside(m, stall) || r.server.hasBootedSince(m, stall.At, r.reported().sentAt) {
 		return nil
 	}
 	return r.described(stall)
@@ -127,9 +127,15 @@ func isSetAside(m *fleet.Machine, stall *types.Stall) bool {
 	return m.OutOfService != "" || m.Monitoring.Down == fleet.DownOrdered
 }
 
-// hasBootedSince reports whether the machine's agent or its installed OS has run after a time.
-func (s *Server) hasBootedSince(m *fleet.Machine, at time.Time) bool {
-	if m.ReportedAt.After(at) || s.cfg.Contact.LastContact(m.ID).After(at) {
+// hasBootedSince reports whether the machine's agent or its installed OS has run since a stall, which webhooks last
+// knew as open at reportedAt. If the clock was set back before this node started, stalledAt is earlier than what the log
+// has of the time before the stall. Contacts are in memory, so they are never that old.
+func (s *Server) hasBootedSince(m *fleet.Machine, stalledAt, reportedAt time.Time) bool {
+	at := stalledAt
+	if reportedAt.After(at) {
+		at = reportedAt
+	}
+	if m.ReportedAt.After(at) || s.cfg.Contact.LastContact(m.ID).After(stalledAt) {
 		return true
 	}
 	if m.LastBoot != nil && m.LastBoot.CameUp != nil && m.LastBoot.CameUp.At.After(at) {

@@ -209,3 +209,15 @@ func TestReportedDiskLoopEndsWhenTheOSAnswers(t *testing.T) {
 		t.Error("the stall outlasts an answer of the OS")
 	}
 }
+
+func TestReportedStallSurvivesARestartWithAnEarlierClock(t *testing.T) {
+	t.Parallel()
+	const id = "m-02"
+	p := newPeople(t)
+	p.reportStall(id)
+	p.node.Clock.Move(p.s.Picture().Machine(id).ReportedAt.Add(-time.Minute).Sub(p.node.Clock.Tick()))
+	p.s = backupServer(t, p.node.Config())
+	if !p.holdsStall(id) {
+		t.Error("a report from before the stall would clear it")
+	}
+}

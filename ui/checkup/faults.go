@@ -15,7 +15,7 @@ func Describe(faults []fleet.Fault, m *fleet.Machine) (sentences []string) {
 		switch f.Kind {
 		case fleet.FaultDiskLost:
 			sentences = append(sentences, lostText(m, f.Disk))
-		case fleet.FaultRAIDDrive, fleet.FaultRAIDVolume:
+		case fleet.FaultRAIDDrive, fleet.FaultRAIDVolume, fleet.FaultRAIDController:
 			sentences = append(sentences, raidText(f, m))
 		case fleet.FaultBMC:
 			sentences = append(sentences, "the BMC reports Critical health; see the BMC event log for details")

@@ -49,7 +49,7 @@
 //     An approval is sent once. LPMOS deletes no job of somebody else.
 //  29. No machine is pruned, replaced or forgotten while LPMOS carries out its BMC job.
 //  30. A bad drive or controller that LPMOS has read needs attention until it is repaired or accepted. So does a failed
-//     BMC job, until it is dismissed or a change of the same kind follows.
+//     BMC job, until it is dismissed or the change is repeated.
 //  31. A stopped rollout shuts no further running server down. The rollout that is advised after a cancellation covers
 //     the servers that got the failing user data, and counts those that are still booting toward its limit.
 //
@@ -61,6 +61,5 @@
 // Only these check invariants 26 to 31. A new move goes into mix.themes, with a milestone in playMixes and its route in
 // routesWithMoves. A new offered action needs a trial in laws_offers_test.go.
 //
-// LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first. LPMOS_BUGS names the known
-// bugs that should fail a sequence, although switchedOff lists them.
+// LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
 package operators

@@ -103,10 +103,8 @@ type storageHealth struct {
 }
 
 type driveAlert struct {
-	machineID  string
-	bmcAddress string
-	serials    []string // of the bad drives that it named
-	controller bmcsim.ControllerState
+	machineID string
+	serials   []string // of the bad drives that it named
 }
 
 type failedJob struct {
@@ -140,7 +138,7 @@ func (r *redfishBMC) judgeAlert(v types.Machine) {
 	named := slices.DeleteFunc(r.badDrives(), func(serial string) bool { return !strings.Contains(text, serial) })
 	if len(named) > 0 {
 		h.count(driveAlertRaised)
-		r.alert = &driveAlert{machineID: v.ID, bmcAddress: v.BMC, serials: named, controller: r.controller}
+		r.alert = &driveAlert{machineID: v.ID, serials: named}
 		return
 	}
 	alert := r.alert
@@ -149,19 +147,13 @@ func (r *redfishBMC) judgeAlert(v types.Machine) {
 	}
 	r.alert = nil
 	isStillBad := func(serial string) bool { return slices.Contains(r.badDrives(), serial) }
-	known := unknownBug
 	switch {
 	case alert.machineID != v.ID || v.OutOfService != "":
-		return
-	case !slices.ContainsFunc(alert.serials, isStillBad):
+	case slices.ContainsFunc(alert.serials, isStillBad):
+		h.fail("invariant 30: the alert for the drives %v of %s has ended, but they are still bad", alert.serials, h.name)
+	default:
 		h.count(driveAlertEnded)
-		return
-	case alert.bmcAddress != v.BMC:
-		known = bmcAddressEndsAlert
-	case r.controller == bmcsim.ControllerMissing || alert.controller == bmcsim.ControllerMissing:
-		known = missingControllerEndsAlert
 	}
-	h.failAs(known, "invariant 30: the alert for the drives %v of %s has ended, but they are still bad", alert.serials, h.name)
 }
 
 // judgeReading is called when LPMOS has just read the drives. hadVolumes says that its last reading had any.
@@ -175,16 +167,16 @@ func (r *redfishBMC) judgeReading(hadVolumes bool) {
 	switch {
 	case r.controller == bmcsim.ControllerMissing:
 		if hadVolumes {
-			h.failAs(missingControllerSilent, unlisted, "the volumes have vanished with the controller", h.name, v.Problems)
+			h.fail(unlisted, "the volumes have vanished with the controller", h.name, v.Problems)
 		}
 	case len(r.badDrives()) > 0:
 		h.fail(unlisted, "there is a bad drive in a bay", h.name, v.Problems)
 	case r.controller == bmcsim.ControllerFailed:
-		h.failAs(failedControllerSilent, unlisted, "the BMC reports the failure of the controller", h.name, v.Problems)
+		h.fail(unlisted, "the BMC reports the failure of the controller", h.name, v.Problems)
 	}
 }
 
-// judgeFailedJob checks that a job's failure stays listed until it is dismissed, or such a change is made again.
+// judgeFailedJob checks that a job's failure stays listed until it is dismissed, or the change is repeated.
 func (r *redfishBMC) judgeFailedJob(v types.Machine) {
 	h := r.h
 	job := v.BMCJob
@@ -202,9 +194,7 @@ func (r *redfishBMC) judgeFailedJob(v types.Machine) {
 	const hidden = "invariant 30: the failure of %s on %s is no longer listed, but nobody has dealt with it"
 	switch {
 	case failed.machineID != v.ID:
-	case job == nil || job.ID == failed.ID:
+	case job == nil || job.ID == failed.ID || job.Kind != failed.Kind:
 		h.fail(hidden, failed.Subject, h.name)
-	case job.Kind != failed.Kind:
-		h.failAs(laterJobHidesFailure, hidden, failed.Subject, h.name)
 	}
 }

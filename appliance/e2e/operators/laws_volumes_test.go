@@ -3,7 +3,6 @@ package operators
 import (
 	"fmt"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
 
@@ -77,7 +76,7 @@ func (r *redfishBMC) judgeRequest(request *http.Request, serve func()) {
 		wasQueued := r.simulator().RAIDJobs()[r.foreignJob] != ""
 		serve()
 		if wasQueued && r.simulator().RAIDJobs()[r.foreignJob] == "" {
-			r.h.failAs(r.ifAdopted(foreignJobDeleted), "invariant 28: LPMOS deletes another admin's job on %s", r.h.name)
+			r.h.fail("invariant 28: LPMOS deletes another admin's job on %s", r.h.name)
 		}
 	}
 }
@@ -130,27 +129,13 @@ func (r *redfishBMC) judgeBoot(cause bootCause, boot func()) {
 	case job == "" || r.scheduledJob() == job:
 	case job == r.foreignJob:
 		if cause == rebootForRAID && !r.isApplied {
-			h.failAs(r.ifAdopted(foreignJobRun), "invariant 28: LPMOS reboots %s for another admin's job: %s", h.name, r.foreignChange.disks)
+			h.fail("invariant 28: LPMOS reboots %s for another admin's job: %s", h.name, r.foreignChange.disks)
 		}
 	case slices.Contains(h.consents, r.sent):
 		h.count(stagedJobRun)
 	case !r.isReleased:
 		h.fail("invariant 28: LPMOS boots %s into the job %s, whose approval has ended", h.name, r.sent.erases.disks)
 	}
-}
-
-// ifAdopted returns the bug if LPMOS has taken another admin's job for its own.
-func (r *redfishBMC) ifAdopted(b bug) bug {
-	var job *fleet.BMCJob
-	r.h.leader().View(func(s *fleet.State) {
-		if m := s.MachineByMAC(r.h.mac); m != nil {
-			job = m.BMCJob
-		}
-	})
-	if job == nil || job.RAID == nil || path.Base(job.RAID.BMCTask) != r.foreignJob {
-		return unknownBug
-	}
-	return b
 }
 
 // volumesChanged is called by the simulator, first with the volumes that exist from the start.

@@ -253,7 +253,7 @@ func (m *mix) offeredByDashboard(b types.Batch) (ids []string) {
 	}
 	for _, item := range b.Machines {
 		v := m.hostOf[item.MachineID].record()
-		isOpen := item.Cancelled || (item.State == "failed" && b.FailedUserData > 0)
+		isOpen := item.Cancelled || ((item.State == "failed" || item.State == "written") && b.FailedUserData > 0)
 		if slices.Contains(v.Actions, "install") && (isOpen || fleet.HasUserDataFailure(v.Installed)) {
 			ids = append(ids, v.ID)
 		}

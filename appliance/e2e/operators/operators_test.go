@@ -91,7 +91,6 @@ func playSequences(t *testing.T, sequences int) {
 
 // playAll demands the milestones if there are enough sequences. It returns how many sequences reached each.
 func playAll(t *testing.T, sequences, enough int, story func(*world), leastPercent map[milestone]int) map[milestone]int {
-	checkBugNames(t)
 	first := setting(t, "LPMOS_SEED", int(testkit.DefaultSeed()))
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and nearly all of it garbage
 	s := newSite(t)

@@ -49,15 +49,17 @@ type machine struct {
 	rng   *rand.Rand
 	hw    hardware
 
-	install    bool
-	powered    time.Time
-	cameUp     bool // the system on its disk has reported
-	hostKey    string
-	address6   netip.Prefix // that the agent was told
-	pxeOff     atomic.Bool  // in its BIOS settings
-	hung       atomic.Bool
-	volumes    atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
-	rebootRAID func() time.Duration            // likewise
+	install  bool
+	powered  time.Time
+	cameUp   bool // the system on its disk has reported
+	hostKey  string
+	address6 netip.Prefix // that the agent was told
+	pxeOff   atomic.Bool  // in its BIOS settings
+	hung     atomic.Bool
+	volumes  atomic.Pointer[[]bmcsim.Volume] // nil without a RAID controller
+	// filesOfBays names the file of the last volume that each drive was in.
+	filesOfBays map[int]string
+	rebootRAID  func() time.Duration // likewise
 
 	installerStarts int
 

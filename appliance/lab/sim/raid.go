@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -61,11 +62,6 @@ func (m *machine) attachVolumes() {
 	if volumes == nil {
 		return
 	}
-	for _, file := range m.hw.files {
-		if file.isDeleted() {
-			_ = os.Remove(file.path) // it may never have been opened
-		}
-	}
 	var disks []wire.Disk
 	m.hw.files = nil
 	for i, v := range *volumes {
@@ -75,9 +71,11 @@ func (m *machine) attachVolumes() {
 			SizeBytes: v.Bytes, LogicalSector: 512, PhysicalSector: 4096, Rotational: v.Bays[0] >= RAIDSSDs,
 			Erasing: &wire.EraseOffer{RAID: raidController.Driver},
 		})
+		path := filepath.Join(m.r.Dir, fmt.Sprintf(diskName, m.n)+"."+v.WWN) // FirstUnused reads its start
+		m.takeOverDrives(v, path)
 		m.hw.files = append(m.hw.files, diskFile{
 			Disk: Disk{Bytes: v.Bytes},
-			path: filepath.Join(m.r.Dir, fmt.Sprintf(diskName, m.n)+"."+v.WWN), // FirstUnused reads its start
+			path: path,
 			isDeleted: func() bool {
 				return !slices.ContainsFunc(*m.volumes.Load(), func(now bmcsim.Volume) bool { return now.WWN == v.WWN })
 			},
@@ -91,4 +89,32 @@ func (m *machine) attachVolumes() {
 	if !hasOSDisk {
 		m.forgetOS()
 	}
+}
+
+// fastInitBytes is what a controller zeroes at each end of a new volume.
+const fastInitBytes = 8 << 20
+
+// takeOverDrives gives a new volume the bytes of a deleted one that had one of its drives.
+func (m *machine) takeOverDrives(v bmcsim.Volume, path string) {
+	if m.filesOfBays == nil {
+		m.filesOfBays = map[int]string{}
+	}
+	for _, bay := range v.Bays {
+		old := m.filesOfBays[bay]
+		m.filesOfBays[bay] = path
+		if old != "" && old != path && os.Rename(old, path) == nil { // it may never have been opened
+			_ = zeroEnds(path, int64(v.Bytes)) // otherwise the agent finds the old partition table, as on some controllers
+		}
+	}
+}
+
+func zeroEnds(path string, size int64) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	zeros := make([]byte, fastInitBytes)
+	_, startErr := f.WriteAt(zeros, 0)
+	_, endErr := f.WriteAt(zeros, size-fastInitBytes)
+	return errors.Join(startErr, endErr, f.Close())
 }

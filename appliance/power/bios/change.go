@@ -66,10 +66,10 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 	if r.Restart {
 		p.PowerAction = powerAction(p.BIOSResult)
 	}
-	if err := s.checkMachine(m, reading); err != nil {
+	note := f.noteOf(p, r)
+	if err := s.checkMachine(m, note.Job, reading); err != nil {
 		return err
 	}
-	note := f.noteOf(p, r)
 	switch {
 	case r.DryRun || (len(p.values) == 0 && !r.Restart):
 		return nil
@@ -95,7 +95,7 @@ func (s *Service) carryOut(ctx context.Context, editor bmc.BIOSEditor, f firmwar
 	return err
 }
 
-func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (err error) {
+func (s *Service) checkMachine(m *fleet.Machine, job *fleet.BIOSJob, reading fleet.PowerReading) (err error) {
 	if !reading.Verified {
 		return refuse(m, http.StatusConflict, "the BMC is not verified, so it may control another server; check it with lpmos machine bmc %s", m.Name)
 	}
@@ -109,6 +109,7 @@ func (s *Service) checkMachine(m *fleet.Machine, reading fleet.PowerReading) (er
 			busy.Kind = types.ErrorPowerInProgress
 			err = busy
 		}
+		err = cmp.Or(err, st.CheckNextJob(current, &fleet.BMCJob{BIOS: job}, now))
 	})
 	return err
 }

@@ -38,7 +38,7 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 		if !exists {
 			return nil, refuse(m, http.StatusBadRequest, "the BIOS has no setting %.100q; %s", name, f.suggest(name))
 		}
-		if err := f.addChange(p, name, r.Settings[name]); err != nil {
+		if err := f.addChange(p, name, r.Settings[name], r.EraseData); err != nil {
 			return nil, err
 		}
 	}
@@ -50,6 +50,9 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	}
 	if !f.Writable {
 		return nil, refuse(m, http.StatusConflict, "the BMC has no settings resource for BIOS changes; use the BIOS setup on the console")
+	}
+	if err := f.addOwnPending(p); err != nil {
+		return nil, err
 	}
 	mayEndFirst := r.DryRun && f.job == bmc.JobRunning // the job is applying the other changes
 	if others := f.otherPending(p); len(others) > 0 && !mayEndFirst {
@@ -70,7 +73,29 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	return p, nil
 }
 
-func (f firmware) addChange(p *plan, name, text string) error {
+// addOwnPending adds the values that the machine's last job has staged, and that the plan does not change. The next boot
+// applies them too, so the new job has to follow them.
+func (f firmware) addOwnPending(p *plan) error {
+	last := f.machine.BMCJob
+	if last == nil || last.BIOS == nil {
+		return nil
+	}
+	wanted := p.Request().Settings
+	for _, item := range last.BIOS.Items {
+		_, isWanted := wanted[item.Name]
+		value, isPending := f.Pending[item.Name]
+		isUnsettled := item.State == types.BIOSPending || (last.IsOpen() && item.State == types.BIOSPlanned)
+		if isWanted || !isPending || !isUnsettled || bmc.BIOSText(value) != item.New {
+			continue
+		}
+		if err := f.addChange(p, item.Name, item.New, true); err != nil { // it was accepted when it was staged
+			return err
+		}
+	}
+	return nil
+}
+
+func (f firmware) addChange(p *plan, name, text string, acceptsLoss bool) error {
 	m := f.machine
 	if f.setsSecret(name, text) {
 		return refuse(m, http.StatusBadRequest, "LPMOS does not change passwords or other secrets, such as %s; use the BIOS setup", name)
@@ -90,6 +115,9 @@ func (f firmware) addChange(p *plan, name, text string) error {
 	case c.Old != c.New && concernsTPM(name+" "+f.registry[name].DisplayName) && isEncrypted(m):
 		return refuse(m, http.StatusConflict, "%s affects the TPM, which could lock the machine's encrypted disks; "+
 			"make sure that you have the recovery key, and use the BIOS setup", name)
+	case c.Old != c.New && !acceptsLoss && warnsOfLostData(f.registry[name].WarningText) && mayHoldData(m):
+		return refuse(m, http.StatusConflict, "the machine may hold data, and its BMC warns about %s: %q; "+
+			"to accept the loss, repeat the change with lpmos machine bios --erase-data", name, plain.Cut(f.registry[name].WarningText))
 	case isPending && !f.replacesPending(c) && !f.mayLackJob():
 		c.State = types.BIOSPending
 	default:
@@ -140,6 +168,9 @@ func (f firmware) warnings(p *plan) (all []string) {
 	for _, c := range p.Changes {
 		if f.replacesPending(c) {
 			all = append(all, fmt.Sprintf("this replaces the pending value %q of %s", f.masked(c.Name, f.Pending[c.Name]), c.Name))
+		}
+		if warning := f.registry[c.Name].WarningText; warning != "" && c.Old != c.New {
+			all = append(all, "the BMC warns about "+c.Name+": "+strings.TrimSuffix(plain.Cut(warning), "."))
 		}
 		if c.OneTime && c.State == types.BIOSPlanned {
 			all = append(all, c.Name+" is a one-time action that cannot be read back, so every run sends it again")

@@ -154,3 +154,43 @@ func TestOneTimeSettingsCountAsSent(t *testing.T) {
 		}
 	}
 }
+
+func TestAWarningOfLostDataRefusesAChangeByDefault(t *testing.T) {
+	const loss, harmless = "Changing this option causes data loss on existing drives.", "This option increases the boot time."
+	blank := &fleet.Machine{Inventory: &wire.Inventory{Disks: []wire.Disk{{Serial: "A"}}}}
+	for name, c := range map[string]struct {
+		warning   string
+		machine   *fleet.Machine
+		eraseData bool
+		want      int
+	}{
+		"an OS":          {warning: loss, machine: &fleet.Machine{Inventory: blank.Inventory, Installed: &fleet.Installed{}}, want: 409},
+		"unseen disks":   {warning: loss, machine: &fleet.Machine{}, want: 409},
+		"accepted loss":  {warning: loss, machine: &fleet.Machine{}, eraseData: true},
+		"blank disks":    {warning: loss, machine: blank},
+		"another matter": {warning: harmless, machine: &fleet.Machine{}},
+	} {
+		f := firmwareWith("Sata", "Ahci")
+		f.machine, f.registry = c.machine, map[string]bmc.BIOSAttribute{"Sata": {WarningText: c.warning}}
+		request := dryRun("Sata", "Raid")
+		request.EraseData = c.eraseData
+		p, err := f.plan(request)
+		if got := statusOf(f, request); got != c.want || !strings.Contains(plain.JSON([]any{p, err}), strings.TrimSuffix(c.warning, ".")) {
+			t.Errorf("%s: got status %d with %+v and %v, want status %d and the BMC's warning", name, got, p, err, c.want)
+		}
+	}
+}
+
+func TestASecondChangeIncludesOnlyTheValuesThatLPMOSStaged(t *testing.T) {
+	for pending, want := range map[string]int{"7": 0, "8": 409} {
+		f := firmwareWith("Pxe", "Off")
+		f.Current["Vlan"], f.Pending = "1", map[string]any{"Vlan": pending}
+		f.machine.BMCJob = &fleet.BMCJob{Stage: fleet.JobStaged, BIOS: &fleet.BIOSJob{Items: []fleet.BIOSItem{{Name: "Vlan", New: "7", State: types.BIOSPending}}}}
+		if got := statusOf(f, dryRun("Pxe", "On")); got != want {
+			t.Fatalf("with %s pending: got status %d, want %d", pending, got, want)
+		}
+		if p, err := f.plan(dryRun("Pxe", "On")); err == nil && plain.JSON(p.Names(types.BIOSPending)) != `["Vlan"]` {
+			t.Errorf("got %+v, want the staged value among the changes", p.Changes)
+		}
+	}
+}

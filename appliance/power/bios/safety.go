@@ -8,6 +8,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Redfish does not mark dangerous settings, so these lists go by the vendors' names. They cannot be complete.
@@ -28,6 +30,9 @@ var (
 
 	tpmName = anyOf("tpm", "tcm", "tcg", "txt", "pcr", "ptt", "hierarchy", "securitydevice", "securitychip", "^deviceselect",
 		"trusted(computing|execution|platform)", "platformtrust", "pluton")
+
+	dataWord = anyOf(`\b(data|files|contents?)\b`)
+	lossWord = anyOf(`\b(los[est]|losing|corrupt|destr[ou]|eras|wip(e|ing)|delet|overwrit|unrecoverable|inaccessible)`)
 
 	urlPassword = lazyregexp.New(`(://[^/:@]*:)[^/]*@`)
 	separators  = lazyregexp.New(`[\s_-]+`)
@@ -62,6 +67,12 @@ func isDestructive(name, value string) bool {
 	return destructiveName.MatchString(folded(name)) || destructiveValue.MatchString(folded(value))
 }
 
+// warnsOfLostData judges the free text of a registry's WarningText, as in "results in data loss".
+func warnsOfLostData(warning string) bool {
+	warning = strings.ToLower(warning)
+	return dataWord.MatchString(warning) && lossWord.MatchString(warning)
+}
+
 func concernsTPM(name string) bool {
 	return tpmName.MatchString(strings.ReplaceAll(folded(name), "http", " ")) // HttpMode has "tpm" in it
 }
@@ -83,6 +94,14 @@ func isEncrypted(m *fleet.Machine) bool {
 func hasData(m *fleet.Machine) bool {
 	isUsed := func(c wire.Contents) bool { return len(c.Partitions) > 0 || len(c.Signatures) > 0 }
 	return m.Installed != nil || m.IsAdopted() || anyDisk(m, isUsed)
+}
+
+// mayHoldData is false only if an agent has seen every disk blank, and nothing has been written since.
+func mayHoldData(m *fleet.Machine) bool {
+	if m.Inventory == nil || m.WrittenBy != "" || m.Unfinished || hasData(m) {
+		return true
+	}
+	return planner.MayHideDisks(m.Inventory) || !planning.AllBlank(m.Inventory.Disks)
 }
 
 func anyDisk(m *fleet.Machine, matches func(wire.Contents) bool) bool {

@@ -112,8 +112,10 @@ func (t Target) clean(text string) string {
 	return strings.TrimSuffix(oneLine(text), ".")
 }
 
+func isSpaceOrControl(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+
 func oneLine(text string) string {
-	words := strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	words := strings.FieldsFunc(text, isSpaceOrControl)
 	line := []rune(strings.Join(words, " "))
 	if len(line) > maxWords {
 		line = append(line[:maxWords-1], '…')

@@ -119,7 +119,7 @@ func (d *redfishDriver) readBIOS(ctx context.Context) (BIOS, error) {
 }
 
 func (r resource) isInPOST() bool {
-	return r.PowerState != "Off" && (slices.Contains(postStates, r.BootProgress.LastState) || r.Oem.Hpe.PostState == "InPost")
+	return r.PowerState != "Off" && (slices.Contains(postStates, r.BootProgress.LastState) || r.hpe().PostState == "InPost")
 }
 
 var postStates = []string{"PrimaryProcessorInitializationStarted", "BusInitializationStarted",

@@ -12,8 +12,9 @@ import (
 type BIOSAttribute struct {
 	Type                   string // Enumeration, String, Integer, Boolean or Password
 	DisplayName            string
-	ReadOnly               bool // only advice, because it may depend on other settings
-	WriteOnly              bool // it reverts to its initial value once it has been applied
+	WarningText            string // about changing the setting
+	ReadOnly               bool   // only advice, because it may depend on other settings
+	WriteOnly              bool   // it reverts to its initial value once it has been applied
 	LowerBound, UpperBound *float64
 	MaxLength              int
 	Allowed                []string `json:"-"`
@@ -50,6 +51,9 @@ func (d *redfishDriver) BIOSRegistry(ctx context.Context, b BIOS) map[string]BIO
 	var registry biosRegistry
 	if d.getInto(ctx, uri, &registry) != nil {
 		return nil
+	}
+	for i, entry := range registry.RegistryEntries.Attributes {
+		registry.RegistryEntries.Attributes[i].WarningText = strings.Join(strings.FieldsFunc(entry.WarningText, isSpaceOrControl), " ")
 	}
 	return registry.attributes(b.Current)
 }

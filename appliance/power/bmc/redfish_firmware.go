@@ -35,7 +35,7 @@ func (d *redfishDriver) checkNoJob(ctx context.Context) error {
 		switch {
 		case isUpdate && task.isStaged():
 			staged = &Error{Kind: KindBusy, Firmware: true, Advisory: true, Text: updateText,
-				Hint: "The job is scheduled for the next boot. Cancel it on the BMC, or use --hard to force the power action."}
+				Hint: "The job may run at the next boot. Cancel it on the BMC, or use --hard to force the power action."}
 		case isUpdate:
 			update = &Error{Kind: KindBusy, Firmware: true, Text: updateText,
 				Hint: "Wait for the job to finish or cancel it on the BMC, then try again."}
@@ -117,13 +117,13 @@ func (d *redfishDriver) errTasksUnknown(err error) error {
 }
 
 func (r resource) isUnfinished() bool {
-	return slices.Contains([]string{"New", "Pending", "Starting", "Running", "Stopping", "Cancelling"}, r.TaskState)
+	return slices.Contains([]string{"New", "Pending", "Starting", "Running", "Stopping", "Cancelling", "Suspended", "Interrupted"}, r.TaskState)
 }
 
-// isStaged reports whether an unfinished task has yet to begin. An iDRAC may call such a task Starting.
+// isStaged reports whether an unfinished task has yet to begin, or to go on. An iDRAC may call such a task Starting.
 func (r resource) isStaged() bool {
 	switch r.TaskState {
-	case "New", "Pending":
+	case "New", "Pending", "Suspended", "Interrupted":
 		return true
 	case "Starting":
 		saysSo := scheduledJob.MatchString(r.lastMessage())

@@ -130,6 +130,13 @@ func (s *redfishSession) describe(what string, err error) *Error {
 	return e
 }
 
+// describeGap is describe for a resource that the BMC has listed. Such a link is often dead for only a moment.
+func (s *redfishSession) describeGap(what string, err error) *Error {
+	e := *s.describe(what, err)
+	e.Glitch = e.Glitch || isAbsent(err)
+	return &e
+}
+
 // words quotes the BMC's own message.
 func (s *redfishSession) words(err error) string {
 	if task, ok := errors.AsType[*failedTask](err); ok {

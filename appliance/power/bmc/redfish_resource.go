@@ -15,8 +15,8 @@ type resource struct {
 	ID, Name string
 
 	// ServiceRoot
-	Vendor, Product string
-	AccountService  link
+	Vendor, Product       string
+	AccountService, Tasks link
 
 	// AccountService and ManagerAccount
 	Accounts link
@@ -80,12 +80,8 @@ type resource struct {
 	TaskState, TaskStatus string
 	Messages              []message
 	Oem                   struct {
-		Dell struct{ JobState, JobType string }
-		Hpe  struct { // of a ComputerSystem
-			PostState               string
-			DeviceDiscoveryComplete struct{ DeviceDiscovery string }
-			Links                   struct{ SmartStorage link }
-		}
+		Dell    struct{ JobState, JobType string }
+		Hpe, Hp hpeSystem
 	}
 	Payload struct{ TargetURI string }
 
@@ -96,6 +92,16 @@ type resource struct {
 		Port            uint16
 	}
 }
+
+// hpeSystem is what an iLO adds to a ComputerSystem.
+type hpeSystem struct {
+	PostState               string
+	DeviceDiscoveryComplete struct{ DeviceDiscovery string }
+	Links                   struct{ SmartStorage link }
+}
+
+// hpe also finds that of an iLO 4, which calls it Hp.
+func (r resource) hpe() hpeSystem { return cmp.Or(r.Oem.Hpe, r.Oem.Hp) }
 
 func readResource(body []byte) (resource, error) {
 	var r resource

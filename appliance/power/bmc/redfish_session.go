@@ -50,6 +50,7 @@ func (s *redfishSession) request(ctx context.Context, method, path string, heade
 	}
 	req.Header.Set("User-Agent", "lpmos")
 	req.Header.Set("Accept", "application/json")
+	req.Header.Set("OData-Version", "4.0") // without it, an iLO 4 has its links in an older form
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}

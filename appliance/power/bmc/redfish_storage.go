@@ -36,6 +36,9 @@ type storageWalk struct {
 	bytes int
 	found hwraid.Storage
 	links map[string]controllerLinks // by Controller.ID
+
+	gap        error // the first failure to read a part
+	unanswered int
 }
 
 func (d *redfishDriver) Storage(ctx context.Context) (hwraid.Storage, error) {
@@ -46,8 +49,24 @@ func (d *redfishDriver) Storage(ctx context.Context) (hwraid.Storage, error) {
 	if err := w.readAll(ctx); err != nil {
 		return hwraid.Storage{}, d.explain(ctx, "list the drives and volumes", err)
 	}
+	w.placeDrivesUniquely()
+	if w.gap != nil {
+		return w.found, d.describeGap("list all drives and volumes", w.gap)
+	}
 	d.controllers = w.links
 	return w.found, nil
+}
+
+// skip notes the failure to read one part, and returns it only if the reading cannot go on.
+func (w *storageWalk) skip(ctx context.Context, err error) error {
+	if isUnanswered(err) {
+		w.unanswered++
+	}
+	if w.unanswered > 1 || ctx.Err() != nil { // the BMC is gone, and every further request would take its full time
+		return err
+	}
+	w.gap = cmp.Or(w.gap, err)
+	return nil
 }
 
 func (w *storageWalk) readAll(ctx context.Context) error {
@@ -64,7 +83,7 @@ func (w *storageWalk) readAll(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := w.addSmartArrays(ctx, system.Oem.Hpe.Links.SmartStorage); err != nil {
+	if err := w.addSmartArrays(ctx, system.hpe().Links.SmartStorage); err != nil {
 		return err
 	}
 	_, err = w.runningSystem(ctx) // it may have begun to reboot meanwhile
@@ -175,13 +194,12 @@ func (w *storageWalk) addController(ctx context.Context, storage, adapter storag
 	}
 	driveIDs := map[string]string{} // by linkKey
 	for _, drivePath := range sortedLinks(drivePaths) {
-		part, exists, err := w.readPart(ctx, drivePath)
+		part, isRead, err := w.readPart(ctx, drivePath)
 		if err != nil {
 			return err
 		}
 		use := uses[linkKey(drivePath)]
-		// A member with a dead link stays in the list, because deleting its volume would still destroy its data.
-		if part.Status.State == "Absent" || (!exists && use != hwraid.Member) {
+		if part.Status.State == "Absent" || (!isRead && use != hwraid.Member) {
 			continue
 		}
 		drive := w.driveOf(part, use)
@@ -203,7 +221,7 @@ func (w *storageWalk) addController(ctx context.Context, storage, adapter storag
 		links.volumes[volume.ID] = part.path
 		c.Volumes = append(c.Volumes, volume)
 	}
-	if len(c.Drives)+len(c.Volumes)+len(c.Levels) > 0 {
+	if !c.IsEmpty() || len(c.Levels) > 0 || c.Health == hwraid.Failed {
 		c.ID = unusedID(w.idOf(storage.path), w.links)
 		w.links[c.ID] = links
 		w.found.Controllers = append(w.found.Controllers, c)
@@ -211,9 +229,8 @@ func (w *storageWalk) addController(ctx context.Context, storage, adapter storag
 	return nil
 }
 
-// readPart reports a dead link as a part that does not exist. Any other failure ends the reading, because a drive
-// that is merely unreadable must not look repaired.
-func (w *storageWalk) readPart(ctx context.Context, link string) (part storagePart, exists bool, err error) {
+// readPart returns an error only if the reading cannot go on.
+func (w *storageWalk) readPart(ctx context.Context, link string) (part storagePart, isRead bool, err error) {
 	if err := w.countRead(); err != nil {
 		return part, false, err
 	}
@@ -225,19 +242,19 @@ func (w *storageWalk) readPart(ctx context.Context, link string) (part storagePa
 	}
 	part = decodedAs[storagePart](body)
 	part.path = link
-	if isAbsent(err) {
-		return part, false, nil
+	if err != nil {
+		return part, false, w.skip(ctx, err)
 	}
-	return part, err == nil, err
+	return part, true, nil
 }
 
 func (w *storageWalk) readParts(ctx context.Context, links []string) (parts []storagePart, err error) {
 	for _, link := range sortedLinks(links) {
-		part, exists, err := w.readPart(ctx, link)
+		part, isRead, err := w.readPart(ctx, link)
 		if err != nil {
 			return nil, err
 		}
-		if exists && part.Status.State != "Absent" {
+		if isRead && part.Status.State != "Absent" {
 			parts = append(parts, part)
 		}
 	}
@@ -261,12 +278,12 @@ func (w *storageWalk) list(ctx context.Context, collection link) ([]string, erro
 	}
 	members, more, err := w.members(ctx, collection.Path, maxStorageReads)
 	switch {
-	case isAbsent(err) && len(members) == 0:
-		return nil, nil
-	case err == nil && more:
+	case err != nil:
+		return members, w.skip(ctx, err)
+	case more:
 		return nil, errTooMuchStorage()
 	}
-	return members, err
+	return members, nil
 }
 
 func (w *storageWalk) countRead() error {

@@ -49,10 +49,10 @@ func (tree storageTree) with(pathsAndBodies ...string) storageTree {
 func mirrorTree() storageTree {
 	return storageTree{
 		"/sys":     `{"PowerState":"On","Storage":</st>}`,
-		"/st":      `{"Members":[</st/A>,</st/A/>,</st/gone>,</st/sata>,<>]}`,
+		"/st":      `{"Members":[</st/A>,</st/A/>,</st/sata>,<>]}`,
 		"/st/sata": `{"Name":"AHCI","Status":{"Health":null},"Drives":[]}`,
 		"/st/A": `{"Status":{"HealthRollup":"OK"},"Controllers":</st/A/c>,"Volumes":</st/A/v>,
-			"Drives":[</ch/10>,</ch/2>,</ch/2>,<https://elsewhere.invalid/ch/3>,</ch/4>,</ch/gone>]}`,
+			"Drives":[</ch/10>,</ch/2>,</ch/2>,<https://elsewhere.invalid/ch/3>,</ch/4>]}`,
 		"/st/A/c": `{"Members":[</st/A/c/0>]}`,
 		"/st/A/c/0": `{"Model":"MR416i","FirmwareVersion":"52.1","SupportedRAIDTypes":["None","RAID10","RAID1","RAID5"],
 			"Location":{"PartLocation":{"LocationType":"Slot","LocationOrdinalValue":18}}}`,
@@ -140,9 +140,6 @@ func TestStorageVolumes(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", properties, got, want)
 		}
 	}
-	if c := readTree(t, mirrorTree().with("/ch/10", "")); len(c.Volumes[0].Drives) != 2 {
-		t.Errorf("a member with a dead link was left out: %+v", c)
-	}
 }
 
 func TestStorageUsesTheFirstInlineController(t *testing.T) {
@@ -181,7 +178,53 @@ func TestStorageOfOlderILOs(t *testing.T) {
 	}
 }
 
-func TestStorageIsNeverPartial(t *testing.T) {
+func TestAnILO4IsRead(t *testing.T) {
+	t.Parallel()
+	tree := smartTree().with("/sys", `{"PowerState":"On","Oem":{"Hp":{"Links":{"SmartStorage":</ss/>}}}}`)
+	if c := readTree(t, tree); c.Model != "P408i" || len(c.Drives) != 1 {
+		t.Errorf("got %+v, want the Smart Array and its drive", c)
+	}
+}
+
+func TestAnIncompleteReadingShowsFaultsAndAllowsNoChange(t *testing.T) {
+	t.Parallel()
+	for _, broken := range []string{"/ch/3", "/ch/10", "/st/sata", "/st/A/c"} {
+		for _, answer := range []string{"", "403", "500", "starting"} {
+			d := mirrorTree().with(broken, answer, "/ch/2", `{"Status":{"Health":"Critical"}}`).driver()
+			got, err := d.Storage(t.Context())
+			if KindOf(err) == "" || d.controllers != nil || got.ControllerByID("A").DriveByID("2").Health != hwraid.Failed {
+				t.Errorf("%s answers %q: got %+v and error %v, want the failed drive and an error", broken, answer, got, err)
+			}
+		}
+	}
+}
+
+func TestNoTwoDrivesHaveTheSamePlace(t *testing.T) {
+	t.Parallel()
+	const front, rear, boss = "/d/Disk.Bay.0:Enclosure.Internal.0-1:A", "/d/Disk.Bay.0:Enclosure.Internal.0-2:A", "/d/Disk.Direct.0-0:B"
+	const first = `{"PhysicalLocation":{"PartLocation":{"LocationOrdinalValue":0}}}`
+	for drives, want := range map[string]string{
+		"<" + front + ">":                 "bay 0 of A, bay 0 of B",
+		"<" + front + ">,<" + rear + ">":  "enclosure 0-1 bay 0, enclosure 0-2 bay 0, bay 0",
+		"</x/Disk.Bay.7>,</y/Disk.Bay.7>": "bay 7 (Disk.Bay.7), bay 7 (Disk.Bay.7-2), bay 0",
+	} {
+		tree := mirrorTree().with("/st", `{"Members":[</st/A>,</st/B>]}`, "/st/A", `{"Drives":[`+drives+`]}`, "/st/B", `{"Drives":[<`+boss+`>]}`,
+			front, "{}", rear, "{}", boss, first, "/x/Disk.Bay.7", "{}", "/y/Disk.Bay.7", "{}")
+		storage, err := tree.driver().Storage(t.Context())
+		must(t, err)
+		var places []string
+		for _, c := range storage.Controllers {
+			for _, d := range c.Drives {
+				places = append(places, d.Bay)
+			}
+		}
+		if got := strings.Join(places, ", "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestSomeFailuresLeaveNoReading(t *testing.T) {
 	t.Parallel()
 	var many []string
 	for i := range maxStorageReads {
@@ -190,9 +233,7 @@ func TestStorageIsNeverPartial(t *testing.T) {
 	half := `{"Name":"` + strings.Repeat("x", maxStorageBytes/2) + `"}`
 	for name, tree := range map[string]storageTree{
 		"huge":       mirrorTree().with("/ch/2", half, "/ch/3", half),
-		"unlicensed": mirrorTree().with("/ch/3", "403"),
-		"failing":    mirrorTree().with("/st/A/v", "500"),
-		"not JSON":   mirrorTree().with("/ch/3", "starting"),
+		"unlicensed": mirrorTree().with("/st", "403"),
 		"off":        mirrorTree().with("/sys", `{"PowerState":"Off","Storage":</st>}`),
 		"in POST":    mirrorTree().with("/sys", `{"PowerState":"On","Storage":</st>,"Oem":{"Hpe":{"PostState":"InPost"}}}`),
 		"endless":    mirrorTree().with("/st/A", `{"Drives":[`+strings.Join(many, ",")+`]}`),

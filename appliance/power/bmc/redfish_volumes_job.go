@@ -92,16 +92,42 @@ func (d *redfishDriver) VolumeJob(ctx context.Context, controller, uri string) (
 		return job, d.explain(ctx, "report the RAID job", err)
 	}
 	job := VolumeJob{State: JobNone}
-	err := d.eachUnfinishedTask(ctx, func(task resource) (stop bool) {
+	err := d.everyUnfinishedTask(ctx, func(task resource) (stop bool) {
 		if task.isJobOf(controller) {
 			job = d.volumeJobOf(task)
 		}
 		return job.State != JobNone
 	})
-	if err != nil && !errors.Is(err, errNoTaskService) {
+	if err != nil {
 		return VolumeJob{}, d.explain(ctx, "list its tasks", err)
 	}
 	return job, nil
+}
+
+// everyUnfinishedTask is eachUnfinishedTask, but passes over nothing that it cannot read. That could be a job which
+// destroys a volume at the next boot.
+func (d *redfishDriver) everyUnfinishedTask(ctx context.Context, visit func(task resource) (stop bool)) error {
+	tasks, more, err := d.members(ctx, tasksPath, maxTasks)
+	if isAbsent(err) && len(tasks) == 0 {
+		root, rootErr := d.get(ctx, rootPath)
+		if rootErr != nil || root.Tasks.Path == "" {
+			return rootErr
+		}
+	}
+	if err == nil && more {
+		return errTooManyTasks
+	}
+	for i := len(tasks) - 1; i >= 0 && err == nil; i-- { // the newest are usually last
+		var task resource
+		task, err = d.get(ctx, tasks[i])
+		if err == nil && task.isUnfinished() && visit(task) {
+			return nil
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		return d.describeGap("list its tasks", err)
+	}
+	return err
 }
 
 // readVolumeJob reads a task or its monitor.
@@ -133,7 +159,7 @@ func (d *redfishDriver) readVolumeJob(ctx context.Context, uri string) (VolumeJo
 // would start or interrupt them, or be blocked by them.
 func (d *redfishDriver) checkNoOpenJob(ctx context.Context) error {
 	var open error
-	err := d.eachUnfinishedTask(ctx, func(task resource) (stop bool) {
+	err := d.everyUnfinishedTask(ctx, func(task resource) (stop bool) {
 		if !task.isRAIDJob() && !task.isFirmwareJob() && task.biosJobState() == JobNone {
 			return false
 		}
@@ -147,7 +173,7 @@ func (d *redfishDriver) checkNoOpenJob(ctx context.Context) error {
 		}
 		return open != nil
 	})
-	if err != nil && !errors.Is(err, errNoTaskService) {
+	if err != nil {
 		return d.explain(ctx, "list its tasks", err)
 	}
 	return open

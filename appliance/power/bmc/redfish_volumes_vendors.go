@@ -138,7 +138,7 @@ func (d *redfishDriver) dialectOf(system resource, manager managerResource) (vol
 func (d *redfishDriver) readILOCapabilities(ctx context.Context, system resource, links controllerLinks,
 	volumes volumeCollection) ([]string, error) {
 	storage, err := d.get(ctx, links.storage)
-	discovery := system.Oem.Hpe.DeviceDiscoveryComplete.DeviceDiscovery
+	discovery := system.hpe().DeviceDiscoveryComplete.DeviceDiscovery
 	switch {
 	case err != nil:
 		return nil, err

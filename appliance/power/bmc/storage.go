@@ -8,8 +8,8 @@ import (
 
 // StorageReader is a Driver that can list controllers, volumes and drives.
 type StorageReader interface {
-	// Storage takes up to 60 requests for a usual server. It fails rather than return a part, and also while the
-	// machine is off or booting.
+	// Storage takes up to 60 requests for a usual server. It fails while the machine is off or booting. If it cannot
+	// read every part, it returns the others with the error. They show faults, and are evidence of nothing else.
 	Storage(ctx context.Context) (hwraid.Storage, error)
 }
 
@@ -23,7 +23,7 @@ type VolumeEditor interface {
 	// there is one. After an error the BMC may still carry it out, unless IsRejected.
 	// Each call needs its own call of Storage before it.
 	SendVolumeChange(ctx context.Context, request VolumeRequest) (job string, err error)
-	// VolumeJob reads a job. Without a URI, it looks for an unfinished RAID job of the controller.
+	// VolumeJob reads a job. Without a URI, it looks for an unfinished RAID job of the controller, which may be anybody's.
 	// JobNone does not prove that nothing happened: an iDRAC shows a task only after a moment, and drops it ten
 	// minutes after its end.
 	VolumeJob(ctx context.Context, controller, uri string) (VolumeJob, error)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain/lazyregexp"
 	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 )
 
@@ -67,7 +68,7 @@ func whyUnusable(s hwraid.Storage, c *hwraid.Controller, d hwraid.Drive) string 
 		return "in volume " + owner.ID + "; choose other drives, or delete that volume with lpmos machine raid delete"
 	case d.Use == hwraid.Foreign:
 		return "foreign configuration, which may hold data; import or clear it in the BMC first (on Dell, ClearForeignConfig)"
-	case d.Use == hwraid.NonRAID:
+	case d.Use == hwraid.NonRAID && !isFree(c, d):
 		return "non-RAID mode, which may hold data; convert to RAID in the BMC first (on Dell, ConvertToRAID), " +
 			"or use software RAID"
 	case d.Use == hwraid.Spare:
@@ -76,12 +77,20 @@ func whyUnusable(s hwraid.Storage, c *hwraid.Controller, d hwraid.Drive) string 
 		return "locked; unlock or erase it in the BMC first, or choose other drives"
 	case d.Health != "" && d.Health != hwraid.OK:
 		return "health is " + string(d.Health) + "; replace it, or choose other drives"
-	case d.Use != hwraid.Unused:
+	case !isFree(c, d):
 		return "not reported as unused; free it in the BMC first, or choose other drives"
 	case d.Serial == "" || isUnreadable(d) || len(controllersWith(s, d.Serial)) > 1:
 		return "no unique serial number or no size, which an approval needs; create the volume in the BMC's web interface"
 	}
 	return ""
+}
+
+// withoutConversion matches the controllers that pass through every drive that is in no volume: Dell's BOSS and HPE's SR.
+var withoutConversion = lazyregexp.New(`\bBOSS\b|^HPE (SR\d|Smart Array)`)
+
+// isFree reports whether the controller would take the drive for a new volume as it is.
+func isFree(c *hwraid.Controller, d hwraid.Drive) bool {
+	return d.Use == hwraid.Unused || (d.Use == hwraid.NonRAID && withoutConversion.MatchString(c.Model))
 }
 
 func nameOf(d hwraid.Drive) string {

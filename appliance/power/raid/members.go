@@ -36,12 +36,7 @@ func diskOf(m *fleet.Machine, s hwraid.Storage, change hwraid.Change, drive hwra
 		return nil
 	}
 	if change.Action == hwraid.Delete {
-		var volumes []hwraid.Volume
-		for _, c := range s.Controllers {
-			volumes = append(volumes, c.Volumes...)
-		}
-		deleted := s.ControllerByID(change.Controller).VolumeByID(change.Volume)
-		return checkup.VolumeDisk(deleted, volumes, m.Inventory.Disks)
+		return checkup.VolumeDisk(deletedVolume(s, change), s.AllVolumes(), m.Inventory.Disks)
 	}
 	for i, disk := range m.Inventory.Disks {
 		if disk.Serial == drive.Serial {
@@ -49,6 +44,21 @@ func diskOf(m *fleet.Machine, s hwraid.Storage, change hwraid.Change, drive hwra
 		}
 	}
 	return nil
+}
+
+func deletedVolume(s hwraid.Storage, change hwraid.Change) hwraid.Volume {
+	return s.ControllerByID(change.Controller).VolumeByID(change.Volume)
+}
+
+// candidatesOf returns the disks that the volume of a deletion may be, if none certainly is.
+func candidatesOf(m *fleet.Machine, s hwraid.Storage, change hwraid.Change) (ids []wire.DiskID) {
+	if m.Inventory == nil || change.Action != hwraid.Delete || diskOf(m, s, change, hwraid.Drive{}) != nil {
+		return nil
+	}
+	for _, d := range checkup.PossibleDisks(deletedVolume(s, change), s.AllVolumes(), m.Inventory.Disks) {
+		ids = append(ids, d.ID())
+	}
+	return ids
 }
 
 // HasDrives reports whether the bays of a change still hold its drives. Unlike Verify, it ignores their use, which a

@@ -155,7 +155,7 @@ func (r *request) matchingVolume(c *hwraid.Controller, matches func(hwraid.Drive
 func (r *request) candidates(c *hwraid.Controller, matching []hwraid.Drive) (groups []group) {
 	free := filter(matching, func(d hwraid.Drive) bool { return !isUnreadable(d) && !isTaken(c, d) })
 	dead := filter(c.Drives, func(d hwraid.Drive) bool { return isUnreadable(d) && !isTaken(c, d) })
-	isPlainAdapter := len(c.Levels) == 0 && !slices.ContainsFunc(free, func(d hwraid.Drive) bool { return d.Use == hwraid.Unused })
+	isPlainAdapter := len(c.Levels) == 0 && !slices.ContainsFunc(free, func(d hwraid.Drive) bool { return isFree(c, d) })
 	if isPlainAdapter {
 		return nil
 	}

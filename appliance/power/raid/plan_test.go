@@ -42,6 +42,10 @@ func usedAs(use hwraid.Use, bays ...int) storageEdit {
 	return editDrives(func(d *hwraid.Drive) { d.Use = use }, bays...)
 }
 
+func modelled(model string) storageEdit {
+	return func(s *hwraid.Storage) { s.Controllers[0].Model = model }
+}
+
 func deadIn(bays ...int) storageEdit {
 	return editDrives(func(d *hwraid.Drive) {
 		*d = hwraid.Drive{ID: d.ID, Bay: d.Bay, Use: d.Use, Health: hwraid.Failed}
@@ -124,6 +128,9 @@ func TestPlanCreate(t *testing.T) {
 		{"none match", twoKinds(), "1", "nvme", "", "too few match"},
 		{"unknown media", twoKinds(editDrives(func(d *hwraid.Drive) { d.Media = "" }, 0, 1, 2)), "1", "ssd", "", "too few"},
 		{"level", twoKinds(), "6", "hdd", "", "choose from RAID 0, 1, 5, 10"},
+		{"a BOSS", twoKinds(modelled("BOSS-S2"), usedAs(hwraid.NonRAID, 0, 1, 2, 3)), "1", "ssd", "S0 S1", ""},
+		{"an HPE SR", twoKinds(modelled("HPE SR932i-p Gen11"), usedAs(hwraid.NonRAID, 0, 1)), "1", "S0,S1", "S0 S1", ""},
+		{"a PERC", twoKinds(modelled("PERC H755 Front"), usedAs(hwraid.NonRAID, 0, 1)), "1", "S0,S1", "", "ConvertToRAID"},
 		{"non-RAID", twoKinds(usedAs(hwraid.NonRAID, 0, 1, 2, 3)), "1", "ssd", "", "ConvertToRAID"},
 		{"foreign", twoKinds(usedAs(hwraid.Foreign, 0)), "1", "S0,S1", "", "ClearForeignConfig"},
 		{"spare", twoKinds(usedAs(hwraid.Spare, 0)), "1", "S0,S1", "", "hot spare"},

@@ -56,6 +56,7 @@ func (r Reviewer) Plan(ctx context.Context, m *fleet.Machine, spec types.RAIDSpe
 		r.View(func(st *fleet.State) { m = cmp.Or(st.Machine(m.ID), m) })
 		plan.MachineID, plan.Change = m.ID, change
 		plan.Drives, plan.Replaced = describeMembers(m, storage, change)
+		plan.Candidates = candidatesOf(m, storage, change)
 		review = types.RAIDReview{Text: describe(storage, change), Change: &change}
 		return checkController(ctx, editor, change)
 	})

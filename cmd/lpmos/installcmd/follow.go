@@ -220,6 +220,8 @@ func whyReviewed(row types.ReviewRow) string {
 	switch {
 	case !isAllBlank(row):
 		return "its disks are not all blank"
+	case len(row.UsedBlank) > 0:
+		return "disk " + row.UsedBlank[0].String() + " looks blank, but may hold old data"
 	case row.HiddenDisks:
 		return "it may have disks that the agent cannot read"
 	case len(row.OtherConcerns()) > 0:

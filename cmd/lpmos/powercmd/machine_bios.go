@@ -26,8 +26,8 @@ type biosOptions struct {
 	patterns        []*regexp.Regexp
 	settings        map[string]string
 
-	restart, dryRun, skipMissing bool
-	timeout                      time.Duration
+	restart, dryRun, skipMissing, eraseData bool
+	timeout                                 time.Duration
 }
 
 // MachineBIOS is "machine bios".
@@ -70,6 +70,7 @@ func MachineBIOS(node *cli.Node) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&o.restart, "restart", false, "reboot or power on the changed machines, and wait until the values are applied")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the review without changing anything")
+	f.BoolVar(&o.eraseData, "erase-data", false, "allow a change that loses data according to the BMC's warning")
 	f.BoolVar(&o.skipMissing, "skip-missing", false, "for a mix of models: change each setting only on the machines that have it")
 	f.DurationVar(&o.timeout, "timeout", 30*time.Minute, "with --restart: how long to wait for the values after each reboot")
 	return cmd
@@ -99,7 +100,7 @@ func (o *biosOptions) parse(cmd *cobra.Command, args []string) error {
 	if len(o.settings) > 0 && len(o.patterns) > 0 {
 		return errors.New("write each change as NAME=VALUE, and quote values that contain spaces; for several machines, use --select")
 	}
-	for _, flag := range []string{"restart", "dry-run", "skip-missing", "confirm", "timeout"} {
+	for _, flag := range []string{"restart", "dry-run", "skip-missing", "erase-data", "confirm", "timeout"} {
 		if len(o.settings) == 0 && cmd.Flags().Changed(flag) {
 			return fmt.Errorf("--%s applies only to changes; specify NAME=VALUE", flag)
 		}

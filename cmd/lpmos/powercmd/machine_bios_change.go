@@ -93,6 +93,7 @@ func (o *biosOptions) send(cmd *cobra.Command, c *client.Client, j *biosJob) err
 		return nil
 	}
 	request := j.Request()
+	request.EraseData = o.eraseData
 	if o.restart {
 		request.Restart = true
 		request.TimeoutSeconds = int(math.Ceil(min(o.timeout, maxBIOSTimeout).Seconds()))
@@ -156,7 +157,7 @@ func (o *biosOptions) review(cmd *cobra.Command, c *client.Client, machines []ty
 	for _, m := range machines {
 		jobs = append(jobs, &biosJob{BIOSResult: types.BIOSResult{MachineID: m.ID, Name: m.Name, Changes: []types.BIOSChange{}}})
 	}
-	request := types.BIOSRequest{Settings: o.settings, SkipMissing: o.skipMissing, Restart: o.restart, DryRun: true}
+	request := types.BIOSRequest{Settings: o.settings, SkipMissing: o.skipMissing, EraseData: o.eraseData, Restart: o.restart, DryRun: true}
 	deadline := time.Now().Add(o.timeout)
 	eachBIOSJob(jobs, func(j *biosJob) error {
 		result, err := c.ChangeBIOS(cmd.Context(), j.MachineID, request)

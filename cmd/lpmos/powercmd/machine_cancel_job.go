@@ -18,7 +18,8 @@ func MachineCancelJob(node *cli.Node) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{Use: "cancel-job MACHINE", Short: "Cancel a BIOS or RAID change, or dismiss its failure (admins only)",
 		Long: "Cancels a machine's open BIOS or RAID job, or dismisses a failed one. BIOS values that were already sent stay pending.\n\n" +
-			"A RAID job that was already sent stays open, and blocks tasks and boots, until LPMOS has deleted it on the BMC. " +
+			"A RAID job that was already sent stays open, and blocks tasks and boots, until it is gone from the BMC. " +
+			"LPMOS deletes only a job that it can identify as its own. " +
 			"--force closes it without that. " + forceRisk,
 		Example: "  lpmos machine cancel-job db-1",
 		Args:    cli.Exactly(1, "a machine"),
@@ -51,7 +52,7 @@ func MachineCancelJob(node *cli.Node) *cobra.Command {
 			})
 			switch {
 			case m.BMCJob.Open:
-				printLine(cli.Notes(cmd), "hint: LPMOS now deletes the job on the BMC; check with lpmos machine show "+m.Name)
+				printLine(cli.Notes(cmd), "hint: LPMOS now deletes the job on the BMC, if it can identify it; check with lpmos machine show "+m.Name)
 			case m.BMCJob.RAID == nil && shown != nil && shown.Open:
 				printLine(cli.Notes(cmd), "hint: values that are pending still take effect at the next boot; list them with lpmos machine bios "+m.Name)
 			}

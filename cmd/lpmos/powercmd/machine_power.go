@@ -174,6 +174,9 @@ func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m types.
 		if m.Power.Unverified && o.question() != "" {
 			cli.Row(w, "WARNING", "the BMC of "+m.Name+" is "+IdentityText(m.Power))
 		}
+		if m.BMCJob != nil && m.BMCJob.BootWarning != "" && o.starts() {
+			cli.Row(w, "WARNING", m.Name+": "+m.BMCJob.BootWarning)
+		}
 		if erases {
 			confirm.ShowApprovedInstall(w, m.Name, m.ApprovedInstall, o.request.CancelInstall)
 		}

@@ -70,6 +70,8 @@ func showRAID(w io.Writer, r types.RAID) {
 	switch {
 	case !r.Fresh && r.ChangedAt.IsZero():
 		printLine(w, r.Name+": no reading is stored")
+	case r.Incomplete:
+		printLine(w, r.Name+": stored reading, which lacks parts; last changed "+cli.When(r.ChangedAt))
 	case !r.Fresh:
 		printLine(w, r.Name+": stored reading, which may be out of date; last changed "+cli.When(r.ChangedAt))
 	case len(r.Controllers) == 0:

@@ -254,6 +254,7 @@ var CurrentWording = Wording{
 		"job_switched":     "a user changed the machine's power",
 		"job_restored":     "the cluster was restored from a backup",
 		"job_other_drives": "a drive was removed or replaced",
+		"job_unidentified": "the BMC has queued a job that LPMOS cannot identify as its own",
 		"job_lost_bmc":     "the machine's BMC was removed",
 
 		"part_came":     "{part:word} {name} was added ({is})",

@@ -25,6 +25,14 @@ func (s Storage) IsUnconfigured() bool {
 	return hasDrives
 }
 
+// AllVolumes returns the volumes of all controllers.
+func (s Storage) AllVolumes() (volumes []Volume) {
+	for _, c := range s.Controllers {
+		volumes = append(volumes, c.Volumes...)
+	}
+	return volumes
+}
+
 // ControllerByID returns a controller without an ID if there is none.
 func (s Storage) ControllerByID(id string) Controller {
 	return find(s.Controllers, func(c Controller) bool { return c.ID == id })
@@ -44,6 +52,9 @@ func (c Controller) VolumeByID(id string) Volume {
 func (c Controller) VolumeOf(driveID string) Volume {
 	return find(c.Volumes, func(v Volume) bool { return slices.Contains(v.Drives, driveID) })
 }
+
+// IsEmpty reports whether the controller lists neither drives nor volumes.
+func (c Controller) IsEmpty() bool { return len(c.Drives)+len(c.Volumes) == 0 }
 
 // Title names the controller for users.
 func (c Controller) Title() string {

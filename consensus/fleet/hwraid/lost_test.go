@@ -43,29 +43,3 @@ func TestABayKeepsItsSerialUntilTheDriveIsReplaced(t *testing.T) {
 		}
 	}
 }
-
-func TestUnknownHealthClearsNoFault(t *testing.T) {
-	t.Parallel()
-	failed := mirror(Degraded, first, dead)
-	failing := mirror(OK, first, Drive{ID: "1", Serial: "S1", Health: Failing})
-	empty := Storage{Controllers: []Controller{{ID: "c"}}}
-	for name, c := range map[string]struct {
-		previous, reading Storage
-		want              bool
-	}{
-		"no controllers":           {failed, Storage{}, true},
-		"no health of the volume":  {failed, mirror("", first, second), true},
-		"no health of the drive":   {failed, mirror(Degraded, first, Drive{ID: "1"}), true},
-		"a new drive":              {failed, mirror(Degraded, first, Drive{ID: "1", Serial: "NEW"}), false},
-		"a starting controller":    {failed, empty, true},
-		"its only drive is pulled": {mirror(Failed, dead), empty, false},
-		"a new fault of a volume":  {failing, mirror(Degraded, first, Drive{ID: "1"}), false},
-		"a new fault of a drive":   {failed, mirror(Degraded, Drive{ID: "0", Health: Failing}, Drive{ID: "1"}), false},
-		"repaired":                 {failed, mirror(OK, first, second), false},
-		"no controllers, no fault": {mirror(OK, first, second), Storage{}, false},
-	} {
-		if got := c.reading.ClearsFaultsBlindly(c.previous); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}

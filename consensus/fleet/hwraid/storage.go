@@ -2,7 +2,7 @@
 // The state stores these values and the API returns them. Vendor knowledge stays in package bmc.
 package hwraid
 
-// Storage is one complete reading. Its order is stable, so equal hardware gives equal values.
+// Storage is one reading. Its order is stable, so equal hardware gives equal values.
 type Storage struct {
 	Controllers []Controller `json:"controllers,omitempty"`
 }

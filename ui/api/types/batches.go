@@ -116,6 +116,7 @@ type ReviewRow struct {
 	Contents     string         `json:"contents,omitempty" doc:"Description of the contents of the disk to be erased"`
 	HasData      bool           `json:"has_data"`
 	HiddenDisks  bool           `json:"hidden_disks,omitempty" doc:"Whether the machine may have disks that the agent cannot see or read, for example behind a controller without a driver"`
+	UsedBlank    []wire.DiskID  `json:"used_blank,omitempty" doc:"Disks of the machine that look blank, but are not known to be new or fully erased"`
 	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"For a reinstall, the disks to be erased that contain the old OS"`
 	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"For a reinstall, the disks to be erased that contain other data"`
 	OnlyOldOS    bool           `json:"only_old_os,omitempty" doc:"Whether this is a reinstall that erases nothing but the OS that LPMOS installed. Its approval needs has_data only with any_contents, unless that also sets only_old_os"`

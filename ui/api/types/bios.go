@@ -60,6 +60,7 @@ type BIOSRequest struct {
 	Old         map[string]string `json:"old,omitempty" doc:"The reviewed value of each setting that changes. Required unless dry_run is set. If one is outdated, nothing is sent"`
 	SkipMissing bool              `json:"skip_missing,omitempty" doc:"Skip the settings that this machine does not have, as long as it has one of them"`
 	DryRun      bool              `json:"dry_run,omitempty"`
+	EraseData   bool              `json:"erase_data,omitempty" doc:"Allow a change that loses data according to the BMC's warning, although the machine may hold some"`
 
 	Restart        bool `json:"restart,omitempty" doc:"Have the node reboot or power on the machine, as the review's power_action field says"`
 	TimeoutSeconds int  `json:"timeout_seconds,omitempty" minimum:"0" maximum:"86400" doc:"With restart, how long the settings may take from the reboot. Defaults to 30 minutes"`

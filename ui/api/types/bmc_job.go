@@ -21,7 +21,8 @@ type BMCJob struct {
 	NeedsAttention bool `json:"needs_attention,omitempty" doc:"Whether it has failed and was not dismissed, or the BMC may hold a RAID job that is no longer approved"`
 	WaitsForBoot   bool `json:"waits_for_boot,omitempty" doc:"Whether BIOS settings wait for a boot that LPMOS will not start"`
 
-	Changes []BIOSChange `json:"changes,omitempty" doc:"The BIOS settings"`
+	Changes     []BIOSChange `json:"changes,omitempty" doc:"The BIOS settings"`
+	BootWarning string       `json:"boot_warning,omitempty" doc:"Names the pending BIOS values, for the review of a reboot or power-on"`
 
 	RAID    *hwraid.Change `json:"raid,omitempty"`
 	Applied bool           `json:"applied,omitempty" doc:"Whether the RAID change was read back from the BMC"`

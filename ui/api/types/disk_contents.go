@@ -19,6 +19,8 @@ type DiskContents struct {
 	Text     string   `json:"text" doc:"OS and filesystems on the disk, such as: ext4 \"archive\", mounted at /srv"`
 	ReadOnly bool     `json:"read_only,omitempty" doc:"Whether the disk is read-only and therefore cannot be erased"`
 	Unseen   bool     `json:"unseen,omitempty" doc:"Whether the disk was empty at the last install and has not been read since. The OS may have used it, so its role is data"`
+
+	RAIDLevel string `json:"raid_level,omitempty" doc:"In a review, the level of the hardware RAID volume that the disk is, if the BMC has reported it"`
 }
 
 // AnyContents is what BatchApproval.AnyContents would do for one machine.

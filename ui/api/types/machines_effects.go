@@ -21,6 +21,11 @@ func (e *Effect) ShutsDown() bool {
 	return e != nil && (e.Power == string(fleet.ChangeRestart) || e.Power == EffectPowerOff)
 }
 
+// Boots reports whether the machine is powered on or rebooted. e may be nil.
+func (e *Effect) Boots() bool {
+	return e != nil && (e.Power == string(fleet.ChangeRestart) || e.Power == string(fleet.ChangePowerOn))
+}
+
 // IsUnverified reports whether the shutdown could reach another machine. e may be nil.
 func (e *Effect) IsUnverified() bool { return e != nil && e.Unverified != "" }
 

@@ -13,10 +13,12 @@ type RAID struct {
 	hwraid.Storage
 	Lost      []hwraid.LostDrive `json:"lost,omitempty" doc:"The last known serial numbers of dead and missing drives"`
 	Disks     []VolumeDisk       `json:"disks,omitempty" doc:"The volumes whose disk in the machine's inventory is certain"`
-	Faults    []string           `json:"faults,omitempty" doc:"Failed and failing drives and degraded volumes, accepted or not"`
+	Faults    []string           `json:"faults,omitempty" doc:"Faults of drives, volumes and controllers, accepted or not. They include earlier ones that no complete reading has shown to be over"`
 	ChangedAt time.Time          `json:"changed_at,omitzero" doc:"When the stored reading last changed. Omitted if none is stored"`
 	Fresh     bool               `json:"fresh" doc:"The BMC was read for this request. Otherwise, this is the stored reading"`
 	Problem   string             `json:"problem,omitempty" doc:"Why the BMC could not be read for this request"`
+
+	Incomplete bool `json:"incomplete,omitempty" doc:"The stored reading lacks parts, because the BMC has never returned all of them"`
 }
 
 // VolumeDisk says which disk of the inventory a volume is.

@@ -1,6 +1,9 @@
 package view
 
 import (
+	"path"
+	"strings"
+
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -19,8 +22,27 @@ func BMCJob(m *fleet.Machine) *types.BMCJob {
 		v.Kind, v.RAID, v.Applied = "raid", &j.RAID.Change, j.RAID.Applied
 		return v
 	}
-	v.Changes = BIOSChanges(j.BIOS)
+	v.Changes, v.BootWarning = BIOSChanges(j.BIOS), PendingBIOSText(m)
 	return v
+}
+
+// PendingBIOSText names the BIOS values that LPMOS has staged, and that the machine's next boot applies. It is "" if
+// there are none.
+func PendingBIOSText(m *fleet.Machine) string {
+	j := m.BMCJob
+	if j == nil || j.BIOS == nil || (!j.IsOpen() && !j.HasFailed()) {
+		return ""
+	}
+	var values []string
+	for _, item := range j.BIOS.Items {
+		if item.State == types.BIOSPending || (j.IsOpen() && item.State == types.BIOSPlanned) {
+			values = append(values, item.Name+"="+item.New)
+		}
+	}
+	if len(values) == 0 {
+		return ""
+	}
+	return "the next boot applies pending BIOS changes: " + plain.Cut(strings.Join(values, ", "))
 }
 
 // BIOSChanges returns a copy of a job's settings.
@@ -49,6 +71,9 @@ func jobText(m *fleet.Machine) string {
 		return string(j.Stage) + ": " + j.Problem
 	case !j.IsOpen():
 		return string(j.Stage) + ": " + why
+	case j.MayBeStaged() && j.RAID.Unidentified != "":
+		return "the BMC did not confirm the request, and has queued job " + path.Base(j.RAID.Unidentified) + ", which may be another admin's; " +
+			"the machine must not boot until that job is deleted on the BMC, or an admin accepts it with cancel-job --force"
 	case j.MayBeStaged() && why != "":
 		return "no longer approved, because " + why + "; the machine must not boot until the BMC confirms that it holds no such job"
 	case waitsForBoot(j) && why != "":
@@ -76,8 +101,7 @@ func jobText(m *fleet.Machine) string {
 // jobProblem is "" unless the machine's BMC job needs attention.
 func jobProblem(m *fleet.Machine) string {
 	j := m.BMCJob
-	hasFailed := j != nil && j.Stage == fleet.JobFailed && !j.Dismissed
-	if hasFailed || (j.MayBeStaged() && j.Interruption != "") {
+	if j.HasFailed() || (j.MayBeStaged() && j.Interruption != "") {
 		return jobSubject(j) + ": " + jobText(m)
 	}
 	return ""
@@ -98,12 +122,12 @@ func BMCJobNotices(m *fleet.Machine, planHash string) []types.Notice {
 	if m == nil {
 		return nil
 	}
-	switch j := m.BMCJob; {
-	case !j.IsOpen() || (j.RAID != nil && j.PlanHash == planHash):
-		return nil
-	case j.BIOS != nil:
-		return Warnings("BIOS changes are pending", jobSubject(j)+" takes effect at the next boot, and may use up the network boot override")
-	default:
-		return Warnings("RAID change is not finished", jobSubject(j)+": "+jobText(m))
+	if pending := PendingBIOSText(m); pending != "" {
+		return Warnings("BIOS changes are pending", pending+"; that may use up the network boot override")
 	}
+	j := m.BMCJob
+	if !j.IsOpen() || j.RAID == nil || j.PlanHash == planHash {
+		return nil
+	}
+	return Warnings("RAID change is not finished", jobSubject(j)+": "+jobText(m))
 }

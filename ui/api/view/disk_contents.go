@@ -9,9 +9,11 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/hwraid"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
 )
 
 // mostVolumes keeps the description of a disk with a hundred partitions to one line.
@@ -19,7 +21,29 @@ const mostVolumes = 10
 
 // PlanContents describes every disk of a plan. The machine and the plan may be nil.
 func PlanContents(m *fleet.Machine, p *wire.Plan) []types.DiskContents {
-	return newDiskDescriber(m).describePlan(p)
+	all := newDiskDescriber(m).describePlan(p)
+	for i, d := range all {
+		all[i].RAIDLevel = checkup.RAIDLevel(m, d.DiskID)
+		if all[i].RAIDLevel != "" {
+			all[i].Text += " (RAID " + all[i].RAIDLevel + " volume)"
+		}
+	}
+	return all
+}
+
+// OneOfDisks describes the contents of each of some disks of the inventory. It is "" if there are none.
+func OneOfDisks(m *fleet.Machine, ids []wire.DiskID) string {
+	describer := newDiskDescriber(m)
+	var texts []string
+	for _, d := range describer.machine.Inventory.Disks {
+		if slices.Contains(ids, d.ID()) {
+			texts = append(texts, d.Name+" ("+describer.describe(d).Text+")")
+		}
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return hwraid.MayHoldData + "; the volume may be " + strings.Join(texts, " or ")
 }
 
 // taskContents is PlanContents for a task. A completed task shows the disks as its agent found them.

@@ -93,6 +93,8 @@ func faultTitle(f fleet.Fault) string {
 		return "Failing disk"
 	case fleet.FaultRAIDVolume:
 		return "Degraded RAID volume"
+	case fleet.FaultRAIDController:
+		return "Failed RAID controller"
 	case fleet.FaultMemoryReading, fleet.FaultMemoryTest:
 		return "Failing memory"
 	case fleet.FaultCardLink, fleet.FaultNodeLink:
@@ -115,6 +117,22 @@ func TroubleNotices(m *fleet.Machine) []types.Notice {
 // LossNotices classifies the Losses of a reinstall.
 func LossNotices(st *fleet.State, m *fleet.Machine, now fleet.Settings) []types.Notice {
 	return Warnings("Previous install settings will be lost", Losses(st, m, now)...)
+}
+
+// RAIDLevelNotices warns if a spare, or a machine with a new volume, gets its OS on another RAID level than before.
+func RAIDLevelNotices(m *fleet.Machine, plan *wire.Plan) []types.Notice {
+	if m.Inherited == nil || m.Inherited.RAIDLevel == "" || !plan.Installs() {
+		return nil
+	}
+	was, level := m.Inherited.RAIDLevel, checkup.RAIDLevel(m, plan.Erase.DiskID)
+	now := "is a RAID " + level + " volume"
+	switch level {
+	case was:
+		return nil
+	case "":
+		now = "is not known to be a RAID volume"
+	}
+	return Warnings("RAID level differs", "the previous OS was on a RAID "+was+" volume, but disk "+plan.Erase.String()+" "+now)
 }
 
 // StartNotices says how a machine gets to netboot. start is nil if its agent is waiting.

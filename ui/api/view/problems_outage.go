@@ -39,6 +39,7 @@ func (l Presenter) outageOf(m *fleet.Machine, t *fleet.Task) outage {
 	if m.OutOfService != "" {
 		return outage{bmc: bmc, bmcJob: jobProblem(m)}
 	}
+	bmc = cmp.Or(bmc, l.UnreadDrivesProblem(m))
 	return outage{os: osProblem(m), approval: approvalProblem(m, t), profile: l.ProfileProblem(m), bmc: bmc, bmcJob: jobProblem(m),
 		jobReview: jobReviewText(m), userData: userDataProblem(m), manualBoot: manualBootText(m, t), storageReports: l.storageIsSilent(m)}
 }
@@ -126,6 +127,18 @@ func bmcProblem(m *fleet.Machine) string {
 		return fleet.DisplayText(problem.Text)
 	}
 	return ""
+}
+
+// unreadDrivesTime is how long the drives of a running machine may go without a complete reading.
+const unreadDrivesTime = 24 * time.Hour
+
+// UnreadDrivesProblem is "" unless a failed drive could go unnoticed, because readings that once worked have stopped.
+func (l Presenter) UnreadDrivesProblem(m *fleet.Machine) string {
+	r := m.RAID
+	if r == nil || r.Incomplete || r.UnreadSince.IsZero() || !m.HasBMC() || l.Now.Sub(r.UnreadSince) < unreadDrivesTime {
+		return ""
+	}
+	return "its drives have not been read completely since " + utcTime(r.UnreadSince) + "; lpmos machine raid shows why"
 }
 
 // missedPowerAction describes a failed reboot or power-off that has left the machine running as before, or is "".

@@ -214,6 +214,9 @@ func (h *Hub) lost(p *view.Picture) map[string]string {
 		if problem := present.ProfileProblem(m); problem != "" { // so does an edit of its profile
 			lost[m.ID] += "; " + problem
 		}
+		if problem := present.UnreadDrivesProblem(m); problem != "" {
+			lost[m.ID] += "; " + problem
+		}
 		if stall := present.MachineStall(m, p.Task(m.TaskID)); stall != nil {
 			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}

@@ -122,7 +122,7 @@ function summary(r, now) {
 /** The faults, and how current the reading is. @param {API.RAID} r @param {number} now */
 function status(r, now) {
   let age = 'No reading is stored.';
-  if (r.changed_at) age = `Stored reading, last changed ${stamp(r.changed_at, now)}.`;
+  if (r.changed_at) age = `Stored reading${r.incomplete ? ', which lacks parts' : ''}, last changed ${stamp(r.changed_at, now)}.`;
   if (r.fresh) age = r.controllers ? 'Read from the BMC.' : 'The BMC lists no storage controller.';
   return [r.faults?.map((fault) => h('p.note.bad', null, `${sentence(fault)}.`)),
     r.problem && h('p.note', { role: 'alert' }, h('b', null, 'Failed to read the BMC: '), r.problem), h('p.soft', null, age)];

@@ -37,7 +37,8 @@ export function askToSwitch(action, row) {
     async preview() {
       const install = action === 'off' ? undefined : machine.approved_install;
       const unverified = action !== 'on' && machine.power?.unverified ? `the BMC is ${identityText(machine.power)}` : undefined;
-      return { machines: [{ machine_id: id, name: row.name, result: 'changed', effect: { power: effectOf[action], install, unverified, protected: machine.protected } }], shutdowns: action === 'on' ? 0 : 1 };
+      const pending = action !== 'off' && machine.bmc_job?.boot_warning;
+      return { machines: [{ machine_id: id, name: row.name, result: 'changed', warnings: pending ? [pending] : [], effect: { power: effectOf[action], install, unverified, protected: machine.protected } }], shutdowns: action === 'on' ? 0 : 1 };
     },
     run: ({ shown, shutdowns, cancel_install }) => api.power(id, { action, ...question.request(), erases: shown[id].install?.plan_hash ?? '', shutdowns, cancel_install }),
   });

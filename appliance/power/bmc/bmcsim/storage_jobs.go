@@ -40,6 +40,14 @@ func (b *BMC) QueueRAIDJob(v Volume) (id string) {
 	return b.openRAIDJob().id
 }
 
+// DeleteRAIDJob is an admin who deletes a scheduled job in the BMC's web interface.
+func (b *BMC) DeleteRAIDJob(id string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.settleRAIDJob()
+	b.deleteRAIDJob(id)
+}
+
 // RAIDJobs returns the state of each job that has not been deleted, by ID: Scheduled, Running, Completed or Failed.
 func (b *BMC) RAIDJobs() map[string]string {
 	b.mu.Lock()
