@@ -44,8 +44,11 @@ func groupsInArray(member *disk.Volume) (groups []wire.Group) {
 	places = append(places, table.Partitions[:min(len(table.Partitions), maxPartitions)]...)
 	for _, place := range places {
 		v := disk.Open(contents, place.Start, place.Size)
-		if kind, _ := v.Identify(); kind == "lvm2" {
+		switch kind, _ := v.Identify(); kind {
+		case "lvm2":
 			groups = append(groups, groupOf(v, kind, array))
+		case "md", "bcache": // it is not read, so it may hold any group
+			groups = append(groups, wire.Group{Kind: "lvm2", Array: array})
 		}
 	}
 	return groups

@@ -87,6 +87,7 @@ func TestTheAgentReportsEachDisksVolumeGroups(t *testing.T) {
 		"a partition":             {inPartition(pve), []wire.Group{direct}},
 		"a mirror":                {inPartition(inMirror(pve)), []wire.Group{mirrored}},
 		"a partition of a mirror": {inMirror(inPartition(pve)), []wire.Group{mirrored}},
+		"an array in a mirror":    {inMirror(inMirror(pve)), []wire.Group{{Kind: "lvm2", Array: mirrored.Array}}},
 		"a mirror without LVM":    {inMirror(nil), nil},
 		"damaged metadata":        {damaged, []wire.Group{{Kind: "lvm2"}}},
 		"Ceph": {physicalVolume(groupText("ceph-1", `tags = ["ceph.osd_id=1"]`)),

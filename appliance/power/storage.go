@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -153,8 +154,12 @@ func (j *job) recordStorage(ctx context.Context, storage hwraid.Storage, readErr
 	}
 	isNews := plain.JSON(next) != plain.JSON(stored)
 	if j.level() < fleet.LevelEvidence { // those nodes would take any reading as the end of the faults that it lacks
-		shown := fleet.RAIDReading{Storage: storage}
-		isNews = readErr == nil && len(shown.Faults()) == len(next.Open) && plain.JSON(storage) != plain.JSON(stored.Storage)
+		shown := (&fleet.RAIDReading{Storage: storage, Lost: note.Lost}).Faults()
+		isNew := func(f fleet.Fault) bool {
+			return !slices.ContainsFunc(stored.Faults(), func(known fleet.Fault) bool { return known.Kind == f.Kind && known.RAID == f.RAID })
+		}
+		keepsAlert := len(shown) == len(next.Open) || slices.ContainsFunc(shown, isNew)
+		isNews = readErr == nil && keepsAlert && plain.JSON(storage) != plain.JSON(stored.Storage)
 	}
 	if !isNews {
 		return readErr

@@ -35,7 +35,7 @@ func (s *State) cancelBatch(b *Batch, d DecideBatch, c Command) *Batch {
 		if s.level >= LevelHistory && d.Spares(s.tasks[item.TaskID]) {
 			continue
 		}
-		if followsWritten && b.Steps[i] == StepWritten {
+		if followsWritten && (b.Steps[i] == StepWritten || b.Roll.Turns[i].awaitsProbe()) {
 			continue
 		}
 		if b.Roll.isAt(i) {

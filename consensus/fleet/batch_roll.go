@@ -72,6 +72,8 @@ const (
 	TurnOver     TurnStage = "over"
 )
 
+func (t Turn) awaitsProbe() bool { return t.Stage == TurnProbing && !t.Late }
+
 // Check refuses a plan that is out of bounds, or not for these settings.
 func (p RollPlan) Check(set Settings) error {
 	switch {

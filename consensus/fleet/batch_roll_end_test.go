@@ -74,6 +74,16 @@ func TestACancelledRolloutFollowsTheMachinesThatItHasWritten(t *testing.T) {
 	}
 }
 
+func TestACancelledRolloutWaitsForAReadinessCheck(t *testing.T) {
+	t.Parallel()
+	r := withFirstWritten(t, Level, RollPlan{Ready: "443"})
+	r.must(ReportUp{PhoneToken: "token-0"}, steerRollout(BatchCancel))
+	r.wantStage(0, TurnProbing)
+	wantSame(t, "ends in the audit", len(r.auditOfKind("batch.finished")), 0)
+	r.must(NoteTurn{BatchID: "b", Stage: TurnProbing})
+	wantSame(t, "ends in the audit", len(r.auditOfKind("batch.finished")), 1)
+}
+
 func TestTheNextRolloutWaitsForWhatACancelledOneHasWritten(t *testing.T) {
 	t.Parallel()
 	r := cancelledWhileBooting(t)

@@ -162,9 +162,11 @@ func (s *State) forgetOSOn(m *Machine, by *RAIDJob, gone []wire.DiskID) {
 }
 
 // explainsLoss reports whether the job was approved for the data of a disk that a new inventory lacks.
-func (r *RAIDJob) explainsLoss(id wire.DiskID, inv *wire.Inventory) bool {
+func (j *BMCJob) explainsLoss(id wire.DiskID, inv *wire.Inventory) bool {
+	r := j.RAID
 	gone := disksExcept(r.Candidates, func(other wire.DiskID) bool { return findDisk(inv.Disks, other) != nil })
-	return slices.Contains(r.Disks, id) || slices.Equal(gone, []wire.DiskID{id})
+	mayHaveRun := r.Applied || j.IsOpen()
+	return slices.Contains(r.Disks, id) || (mayHaveRun && slices.Equal(gone, []wire.DiskID{id}))
 }
 
 // RAIDPlan is what was reviewed for one machine. The node that proposes it has read the BMC.

@@ -73,7 +73,7 @@ func (s *State) followHardware(old, m *Machine, partChanges []HardwareChange, c 
 		isReplaced := false // by a RAID change that was approved for its data
 		if job := old.raidJobSinceInventory(); h.Part == PartDisk && h.Is == "" && job != nil {
 			s.forgetOSOn(m, job.RAID, []wire.DiskID{h.Disk})
-			isReplaced = job.RAID.explainsLoss(h.Disk, m.Inventory)
+			isReplaced = job.explainsLoss(h.Disk, m.Inventory)
 		}
 		if h.HadData && !isReplaced {
 			m.MissingDisks = newest(m.MissingDisks, h.Disk)

@@ -108,8 +108,9 @@ func (s *State) followRAIDSource(old, m *Machine) {
 	}
 	source := cmp.Or(m.RAID.Identity, old.bmcKey())
 	isOtherBMC := source != "" && m.bmcKey() != "" && m.bmcKey() != source
+	isUnaccepted := func(f Fault) bool { return !slices.ContainsFunc(m.AcceptedFaults(), f.equal) }
 	switch {
-	case isOtherBMC, !m.HasBMC() && len(m.RAID.Faults()) == 0:
+	case isOtherBMC, !m.HasBMC() && !slices.ContainsFunc(m.RAID.Faults(), isUnaccepted):
 		m.RAID = nil
 	case m.BMC != old.BMC:
 		m.RAID = new(*m.RAID)

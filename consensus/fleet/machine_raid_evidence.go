@@ -148,5 +148,10 @@ func (m *Machine) showsDeleted(c hwraid.Controller, volume string) bool {
 	if j := m.BMCJob; j.HoldsMachine() && j.wasSent() && j.RAID.Change.Controller == c.ID && j.RAID.Change.Volume == volume {
 		return true
 	}
-	return slices.ContainsFunc(was.Drives, func(id string) bool { return isSound(c.DriveByID(id).Health) })
+	// The survivors of a lost volume stay members, or turn foreign.
+	isReleased := func(id string) bool {
+		d := c.DriveByID(id)
+		return isSound(d.Health) && (d.Use == hwraid.Unused || d.Use == hwraid.NonRAID || c.VolumeOf(id).ID != "")
+	}
+	return slices.ContainsFunc(was.Drives, isReleased)
 }

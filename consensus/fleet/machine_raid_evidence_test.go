@@ -27,6 +27,13 @@ func rebuilt(c *hwraid.Controller) {
 	c.Volumes[0].Health, c.Drives[1].Health = hwraid.OK, hwraid.OK
 }
 
+func withoutVolume(survivor hwraid.Use) func(*hwraid.Controller) {
+	return func(c *hwraid.Controller) {
+		c.Volumes, c.Drives = nil, c.Drives[:1]
+		c.Drives[0].Use = survivor
+	}
+}
+
 func (r *rig) wantRAIDFaults(when, want string) {
 	r.t.Helper()
 	var got []string
@@ -54,8 +61,9 @@ func TestOnlyEvidenceEndsARAIDFault(t *testing.T) {
 		"pulled":    {edit: func(c *hwraid.Controller) { c.Drives = c.Drives[:1] }, want: "volume degraded, drive failed"},
 		"a new drive in that bay": {want: "volume degraded",
 			edit: func(c *hwraid.Controller) { c.Drives[1] = hwraid.Drive{ID: "9", Bay: "bay 1", Serial: "NEW"} }},
-		"the volume is deleted":                   {edit: func(c *hwraid.Controller) { c.Volumes, c.Drives = nil, c.Drives[:1] }},
-		"the volume vanishes with its last drive": {edit: func(c *hwraid.Controller) { c.Volumes, c.Drives = nil, c.Drives[2:] }, want: both},
+		"the volume is deleted":                    {edit: withoutVolume(hwraid.Unused)},
+		"the volume vanishes, and leaves a member": {edit: withoutVolume(hwraid.Foreign), want: both},
+		"the volume vanishes with its last drive":  {edit: func(c *hwraid.Controller) { c.Volumes, c.Drives = nil, c.Drives[2:] }, want: both},
 	} {
 		r := withVerifiedBMC(t)
 		r.must(r.raidNote("m1", edited(asItIs)))

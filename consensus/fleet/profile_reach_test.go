@@ -16,6 +16,7 @@ import (
 const (
 	ubuntuAnswers  = "autoinstall:\n  early-commands: [use {{disk}}]\n"
 	debianAnswers  = "d-i partman-auto/disk string {{disk}}\nd-i partman-md/device_remove_md boolean true\n"
+	shieldAnswers  = debianAnswers + "echo >/bin/parted_devices\n"
 	hidingAnswers  = "ignoredisk --only-use={{disk}}\nclearpart --all\n"
 	drivesAnswers  = "clearpart --all --drives={{disk}}\n"
 	proxmoxAnswers = "[disk-setup]\nfilesystem = \"ext4\"\nfilter.{{disk_key}} = \"{{disk_id}}\"\n"
@@ -84,7 +85,8 @@ func TestWhatEachInstallerDoesToOtherDisks(t *testing.T) {
 	const group, member, namesakes = "installer_stops_at_group", "installer_stops_at_member", "installer_stops_at_namesakes"
 	const renames, unknownName, firmware = "installer_renames_group", "installer_may_rename_group", "installer_hides_raid_member"
 	wide, own, ceph := volumeGroup("1", "wide", 2), volumeGroup("2", "own", 1), volumeGroup("3", "ceph-3", 1)
-	installers := []string{ubuntuAnswers, debianAnswers, hidingAnswers, drivesAnswers, proxmoxAnswers}
+	unread := wire.Group{Kind: "lvm2", Array: "x"} // what an agent reports of md or bcache inside an array
+	installers := []string{ubuntuAnswers, shieldAnswers, hidingAnswers, drivesAnswers, proxmoxAnswers}
 	for name, c := range map[string]struct {
 		disks []wire.Disk
 		want  []string // for each of the installers
@@ -122,6 +124,11 @@ func TestWhatEachInstallerDoesToOtherDisks(t *testing.T) {
 			[]string{"A B", group, "A", "A", "A"}},
 		"a whole group beside a cache": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", wide), storageDisk("C", wide)},
 			[]string{"A", "A", "A", "A", "A"}},
+		"an array on an array and a disk": {[]wire.Disk{storageDisk("A", mdMember("x"), unread), storageDisk("B", mdMember("x"), unread),
+			storageDisk("C", mdMember("y")), storageDisk("D", ceph)},
+			[]string{"A B C", group, member, "A B C", "A B C"}},
+		"a cached array": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", mdMember("x"), unread), storageDisk("C", mdMember("x"), unread)},
+			[]string{"A B C", "A", "A", "A", unknownName}},
 		"firmware RAID": {[]wire.Disk{storageDisk("A", "isw-raid"), storageDisk("B", "isw-raid")},
 			[]string{firmware, "A B", firmware, firmware, "A B"}},
 	} {
@@ -130,6 +137,26 @@ func TestWhatEachInstallerDoesToOtherDisks(t *testing.T) {
 				t.Errorf("%s, with %.25q: got %q, want %q", name, answers, got, c.want[i])
 			}
 		}
+	}
+}
+
+func TestPartmanMustNotRescanAKeptDisk(t *testing.T) {
+	t.Parallel()
+	own, data, otherOS := volumeGroup("1", "own", 1), storageDisk("C", volumeGroup("2", "data", 1)), storageDisk("C", "vfat")
+	otherOS.Contents.Partitions[0].Type = "EFI system"
+	for name, c := range map[string]struct {
+		given, kept wire.Disk
+		isRefused   bool
+	}{
+		"an array beside a group": {storageDisk("A", mdMember("x")), data, true},
+		"an array beside an ESP":  {storageDisk("A", mdMember("x")), otherOS, true},
+		"a group beside an ESP":   {storageDisk("A", own), otherOS, true},
+		"a group beside a group":  {storageDisk("A", own), data, false},
+		"ext4 beside an ESP":      {storageDisk("A", "ext4"), otherOS, false},
+	} {
+		got := verdictOn(t, kickstartProfile(debianAnswers), Settings{}, c.given, c.kept)
+		wantSame(t, name+": is refused", got == "installer_rescans", c.isRefused)
+		wantSame(t, name+": with the other disks hidden", verdictOn(t, kickstartProfile(shieldAnswers), Settings{}, c.given, c.kept), "A")
 	}
 }
 
@@ -212,7 +239,9 @@ func TestNoOSIsRecordedOnADiskThatTheInstallerWasNotGiven(t *testing.T) {
 		t.Errorf("got %v as the disks that may have changed, want both", unread)
 	}
 
-	r.must(report("boot-2", withDebian(sda()), dataDisk()))
+	earlier := withDebian(sda())
+	earlier.Contents.Marker = &wire.Marker{MachineID: "m1", TaskID: "earlier", Generation: 1}
+	r.must(report("boot-2", earlier, dataDisk()))
 	oldOS, _ := planner.Losses(r.machine("m1").ForPlanner(), r.task("t1").Plan)
 	if len(oldOS) > 0 {
 		t.Errorf("got %v as the old OS, which a reinstall would erase unasked", oldOS)

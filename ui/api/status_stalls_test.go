@@ -216,6 +216,7 @@ func TestReportedStallSurvivesARestartWithAnEarlierClock(t *testing.T) {
 	p := newPeople(t)
 	p.reportStall(id)
 	p.node.Clock.Move(p.s.Picture().Machine(id).ReportedAt.Add(-time.Minute).Sub(p.node.Clock.Tick()))
+	p.node.Contact.Heard(id, time.Time{}) // a restart loses it
 	p.s = backupServer(t, p.node.Config())
 	if !p.holdsStall(id) {
 		t.Error("a report from before the stall would clear it")

@@ -38,7 +38,9 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 		if !exists {
 			return nil, refuse(m, http.StatusBadRequest, "the BIOS has no setting %.100q; %s", name, f.suggest(name))
 		}
-		if err := f.addChange(p, name, r.Settings[name], r.EraseData); err != nil {
+		own, isOwn := f.ownPending()[name]
+		acceptsLoss := r.EraseData || (isOwn && strings.EqualFold(own, r.Settings[name]))
+		if err := f.addChange(p, name, r.Settings[name], acceptsLoss); err != nil {
 			return nil, err
 		}
 	}
@@ -73,22 +75,32 @@ func (f firmware) plan(r types.BIOSRequest) (*plan, error) {
 	return p, nil
 }
 
-// addOwnPending adds the values that the machine's last job has staged, and that the plan does not change. The next boot
-// applies them too, so the new job has to follow them.
-func (f firmware) addOwnPending(p *plan) error {
+// ownPending returns the pending values that the machine's last job has staged. Any loss was accepted then.
+func (f firmware) ownPending() map[string]string {
 	last := f.machine.BMCJob
 	if last == nil || last.BIOS == nil {
 		return nil
 	}
-	wanted := p.Request().Settings
+	own := map[string]string{}
 	for _, item := range last.BIOS.Items {
-		_, isWanted := wanted[item.Name]
 		value, isPending := f.Pending[item.Name]
 		isUnsettled := item.State == types.BIOSPending || (last.IsOpen() && item.State == types.BIOSPlanned)
-		if isWanted || !isPending || !isUnsettled || bmc.BIOSText(value) != item.New {
+		if isPending && isUnsettled && bmc.BIOSText(value) == item.New {
+			own[item.Name] = item.New
+		}
+	}
+	return own
+}
+
+// addOwnPending adds those that the plan does not change. The next boot applies them too, so the new job has to
+// follow them.
+func (f firmware) addOwnPending(p *plan) error {
+	own, wanted := f.ownPending(), p.Request().Settings
+	for _, name := range slices.Sorted(maps.Keys(own)) {
+		if _, isWanted := wanted[name]; isWanted {
 			continue
 		}
-		if err := f.addChange(p, item.Name, item.New, true); err != nil { // it was accepted when it was staged
+		if err := f.addChange(p, name, own[name], true); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ var aboutProfiles = Wording{
 	"installer_renames_group":      "its installer would rename {storage} {name} on disk {disk}, whose OS would then no longer boot|; to replace that OS, install with --disk {disk}",
 	"installer_skips_disk":         "profile {profile} takes {count} disks, but no answer file that its installer gets uses {variable}|; use that variable, or remove the variables of that disk and later ones, also from comments and unused files",
 	"installer_stops_at_group":     "its installer stops at a dialog if a volume group on disk {disk} reaches another disk",
+	"installer_rescans":            "its installer may write to {others} after it has removed the RAID array or volume group on disk {disk}|; the current built-in preseed file prevents that",
 	"installer_stops_at_member":    "its installer cannot release disk {disk}, which shares a RAID array or volume group with {others}",
 	"installer_stops_at_namesakes": "its installer stops if two volume groups have one name, as {name} on disks {disk} and {other} do|; rename one of them with vgrename",
 	"profile_removes_arrays":       "profile {profile} may also erase {disks}, because its installer wipes every member of the shared storage[ ({storage})] on the chosen disk|; to prevent that, take the chosen disk out of that storage first, or choose another disk",

@@ -72,7 +72,7 @@ func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 	c := d.Contents
 	isRecorded := slices.Contains(recordedSystemDisks(m), d.ID())
 	switch {
-	case planning.DataSetOn(c) != "":
+	case planning.DataSetOn(c) != "" || m.InstallerChoseDisk:
 		return false
 	case len(m.ProfileDisks) > 0 && !isRecorded: // an installer retires no earlier OS, whose disk may be in use since
 		return false

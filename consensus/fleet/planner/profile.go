@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -12,8 +13,8 @@ import (
 // planProfile chooses the disks for a profile that erases. Only the profile knows what will be written.
 func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *planning.Profile) (wire.Plan, error) {
 	isOSDiskUnknown := m.Installed != nil && !m.Installed.Disk.Known()
-	if spec.Disk == "" && isOSDiskUnknown && !namesDisk(profile) { // it lists every disk again, so there is nothing to choose
-		spec.Disk, spec.reinstall = "smallest", nil
+	if isOSDiskUnknown && !namesDisk(profile) { // it lists every disk again, so there is nothing to choose
+		spec.Disk, spec.reinstall = cmp.Or(spec.Disk, "smallest"), nil
 	}
 	plan, err := planDisks(m, spec, img)
 	if err != nil {

@@ -17,6 +17,9 @@ type reach struct {
 	clearsArrays, clearsGroups, clearsCaches bool
 	// stopsAtWideGroup is for partman-lvm, which refuses a volume group that is not wholly on one device.
 	stopsAtWideGroup bool
+	// rescans is for partman, unless the other disks are hidden from it. After it has removed an array or volume group,
+	// it may put the bootloader on any ESP. With an array, it also deletes every volume group of the machine.
+	rescans bool
 	// stopsAtHiddenMember is for Anaconda, which cannot release storage that includes a disk it must ignore.
 	stopsAtHiddenMember bool
 	// stopsAtNamesakes is for installers that cannot handle two volume groups of one name.
@@ -38,7 +41,7 @@ func (r *reach) addDangers(other reach) {
 // cleared names the storage through which the installer would write to the other disk, or returns "".
 func (r reach) cleared(given, other wire.Disk, all []wire.Disk) string {
 	switch {
-	case r.clearsArrays && mayShareRAID(given, other):
+	case r.clearsArrays && (mayShareRAID(given, other) || mayBeStacked(given, other, all) || mayBeStacked(other, given, all)):
 		return "RAID array"
 	case r.clearsGroups && mayShareGroup(given, other, all):
 		return "volume group"
@@ -55,6 +58,21 @@ func mayShareCache(a, b wire.Disk, all []wire.Disk) bool {
 		return hasStorage(b, "bcache") || lacksMember(b, all)
 	}
 	return hasStorage(b, "bcache") && lacksMember(a, all)
+}
+
+// mayBeStacked reports whether an array on one disk may be the member that storage on the other seems to lack.
+func mayBeStacked(a, b wire.Disk, all []wire.Disk) bool {
+	isUnread := func(g wire.Group) bool { return g.Array != "" && g.ID == "" }
+	return slices.ContainsFunc(volumeGroupsOver(a, all), isUnread) && lacksMember(b, all)
+}
+
+// foundByRescan reports whether partman would write to the other disk after it has cleared the given one.
+func foundByRescan(given, other wire.Disk, all []wire.Disk) bool {
+	hasESP := slices.ContainsFunc(other.Contents.Partitions, func(p wire.Partition) bool { return p.Type == "EFI system" })
+	if hasStorage(given, "md") {
+		return hasESP || len(volumeGroupsOver(other, all)) > 0
+	}
+	return hasESP && hasStorage(given, "lvm2")
 }
 
 // lacksMember reports whether a Linux RAID or volume group on the disk may have a member that no disk shows.
@@ -88,11 +106,14 @@ func (r reach) obstacle(m *planning.Machine, given, kept []wire.Disk) *wire.Find
 	for _, d := range given {
 		name := d.ID().String()
 		shared := disksWhere(kept, func(other wire.Disk) bool { return mayShareRAID(d, other) || mayShareGroup(d, other, all) })
+		rescanned := disksWhere(kept, func(other wire.Disk) bool { return foundByRescan(d, other, all) })
 		switch {
 		case r.stopsAtFirmwareRAID && (hasStorage(d, "isw-raid") || hasStorage(d, "ddf-raid")):
 			return orEmptyFirst(found("installer_hides_raid_member", "disk", name), m, d)
 		case r.stopsAtWideGroup && hasWideGroup(d, all):
 			return orEmptyFirst(found("installer_stops_at_group", "disk", name), m, d)
+		case r.rescans && len(rescanned) > 0:
+			return orEmptyFirst(found("installer_rescans", "disk", name, "others", listed(rescanned)), m, d)
 		case r.stopsAtHiddenMember && len(shared) > 0:
 			return orEmptyFirst(found("installer_stops_at_member", "disk", name, "others", listed(shared)), m, d)
 		}

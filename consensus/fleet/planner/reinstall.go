@@ -116,12 +116,13 @@ func CheckLosses(in planning.Input, p *wire.Plan) error {
 	if in.Reinstall == nil {
 		return nil
 	}
+	choosesItself := slices.ContainsFunc(p.Findings, func(f wire.Finding) bool { return f.Kind == planning.InstallerChoosesDisk })
 	m, sp := in.Machine, specOf(in)
 	kept, _ := keptDisks(m, sp)
 	for _, d := range erasedBy(p, m) {
 		// An installer cannot be kept from the disks after its chosen ones, so the review asks for them as other data.
 		isUnchosen := in.Profile != nil && slices.IndexFunc(p.Disks(), func(e wire.PlanDisk) bool { return e.DiskID == d.ID() }) >= in.Profile.Disks
-		if planning.HasDisk(kept, d.ID()) || (!sp.mayLose(m, d) && !isUnchosen) {
+		if planning.HasDisk(kept, d.ID()) || (!sp.mayLose(m, d) && !isUnchosen && !choosesItself) {
 			why := orEmptyFirst(found("holds_other_data"), m, d)
 			return refusalOf(conflict(found("cannot_be_erased", "disk", diskLabel(d), "machine", m.Name, "because", why)))
 		}

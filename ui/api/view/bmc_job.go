@@ -42,7 +42,11 @@ func PendingBIOSText(m *fleet.Machine) string {
 	if len(values) == 0 {
 		return ""
 	}
-	return "the next boot applies pending BIOS changes: " + plain.Cut(strings.Join(values, ", "))
+	verb := "applies"
+	if j.HasFailed() { // the BMC is no longer asked
+		verb = "may apply"
+	}
+	return "the next boot " + verb + " pending BIOS changes: " + plain.Cut(strings.Join(values, ", "))
 }
 
 // BIOSChanges returns a copy of a job's settings.
