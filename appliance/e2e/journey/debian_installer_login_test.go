@@ -31,7 +31,7 @@ const debianFailure = `SCREEN: .*(<Tab> moves|nothing was written)|Menu item .* 
 //tier:full-debian
 func TestDebiansInstallerEndsInALoginFromADVDWithBIOS(t *testing.T) {
 	media := debianMedia(t)
-	r := newDebianRack(t, "bios", "ahci")
+	r := newDebianRack(t, "bios", "scsi")
 	watcher := r.extraInitrd(map[string]string{startupScript: debianWatcher})
 	r.addDebianProfile("--from-iso", filepath.Join(media, "dvd.iso"), "--initrd", watcher, "--args", emulatedInstallerArgs)
 	r.installDebian()
@@ -42,7 +42,7 @@ func TestDebiansInstallerEndsInALoginFromADVDWithBIOS(t *testing.T) {
 //tier:full-debian
 func TestDebiansInstallerEndsInALoginFromAMirrorWithUEFI(t *testing.T) {
 	media := debianMedia(t)
-	r := newDebianRack(t, "uefi", "scsi")
+	r := newDebianRack(t, "uefi", "ahci") // OVMF finds only the first disk on virtio-scsi
 	approved := r.state().Machines[0].Disks[1]
 	writeOldOS(t, approved.Path, "system", approved.Bytes)
 	keyring, err := os.ReadFile(filepath.Join(media, "keyring.gpg"))
