@@ -31,7 +31,7 @@ const debianFailure = `SCREEN: .*(<Tab> moves|nothing was written)|Menu item .* 
 //tier:full-debian
 func TestDebiansInstallerEndsInALoginFromADVDWithBIOS(t *testing.T) {
 	media := debianMedia(t)
-	r := newDebianRack(t, "bios", "scsi")
+	r := newDebianRack(t, "bios", "ahci")
 	watcher := r.extraInitrd(map[string]string{startupScript: debianWatcher})
 	r.addDebianProfile("--from-iso", filepath.Join(media, "dvd.iso"), "--initrd", watcher, "--args", emulatedInstallerArgs)
 	r.installDebian()
