@@ -21,7 +21,7 @@ import (
 // property of the disk of that size, a link that leads to it, or a name that the node has served for it.
 const udevReport = `d-i preseed/early_command string \
   depmod -a; update-dev; \
-  until [ $(list-devices disk | wc -l) = @COUNT@ ]; do sleep 1; done; update-dev --settle; \
+  for try in $(seq 20); do [ $(list-devices disk | wc -l) = @COUNT@ ] && break; sleep 1; done; update-dev --settle; \
   for disk in $(list-devices disk); do \
     { udevadm info --query=property --name=$disk; \
       for link in /dev/disk/by-*/*; do [ $(readlink -f $link) != $disk ] || echo $link; done; \
@@ -82,7 +82,8 @@ func TestDiskNamesAreThoseOfUdev(t *testing.T) {
 	preseed := filepath.Join(t.TempDir(), "preseed.cfg")
 	text := strings.NewReplacer("@URL@", server, "@COUNT@", fmt.Sprint(len(disks)), "@SERVED@", served.String()).Replace(udevReport)
 	r.do(os.WriteFile(preseed, []byte(text), 0o600))
-	r.addDebianProfile("--from-iso", filepath.Join(media, "dvd.iso"), "--answer", preseed, "--args", emulatedInstallerArgs)
+	watcher := r.extraInitrd(map[string]string{startupScript: debianWatcher})
+	r.addDebianProfile("--from-iso", filepath.Join(media, "dvd.iso"), "--answer", preseed, "--initrd", watcher, "--args", emulatedInstallerArgs)
 	found := r.machineOf(m.MAC)
 	install := []string{"install", found.Name, "--profile", "debian", "--confirm", fmt.Sprint(len(disks))}
 	flag := "--disk"

@@ -68,7 +68,9 @@ func disksNamedIn(text string, disks []wire.Disk) (named []int, err error) {
 		}
 		named = append(named, at)
 	}
-	for _, filter := range diskFilter.FindAllStringSubmatch(text, -1) {
+	_, diskSetup, _ := strings.Cut(text, "[disk-setup]") // the section for the network has filters too
+	diskSetup, _, _ = strings.Cut(diskSetup, "\n[")
+	for _, filter := range diskFilter.FindAllStringSubmatch(diskSetup, -1) {
 		at := slices.IndexFunc(known, func(u udevDisk) bool { return u.properties[filter[1]] == filter[2] })
 		if at < 0 {
 			return nil, fmt.Errorf("the installer's %s matches no disk", filter[0])
