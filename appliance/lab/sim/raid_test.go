@@ -52,7 +52,7 @@ func TestAVolumeIsADiskFromTheNextBootUntilItIsDeleted(t *testing.T) {
 	}
 	m.attachVolumes()
 	expectDisks("after the deletion", 0)
-	if files, _ := os.ReadDir(m.r.Dir); len(files) > 0 || m.hasSystem() {
-		t.Errorf("the deletion has left files %v or the OS (%v)", files, m.hasSystem())
+	if files, _ := os.ReadDir(m.r.Dir); len(files) != 1 || m.hasSystem() {
+		t.Errorf("got files %v and an OS (%v), want only the bytes that stay on the drives", files, m.hasSystem())
 	}
 }
