@@ -36,6 +36,7 @@ func (s source) key(dir string) string {
 // sharedTestdata is read by the tests of other packages, or by Makefile rules that build their inputs.
 var sharedTestdata = []string{
 	"agent/recording/testdata/machines/",
+	"appliance/e2e/journey/testdata/debian-installer",
 	"appliance/e2e/journey/testdata/golden.sh",
 	"appliance/e2e/journey/testdata/make-",
 	"appliance/e2e/released/testdata/",
