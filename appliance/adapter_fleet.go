@@ -53,7 +53,10 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		}
 	}
 	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
-		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
+		Reason: d.Reason, LocalDrive: biosDrive(known, d.LocalDrive), SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
+	for _, place := range d.OtherDrives {
+		out.OtherDrives = append(out.OtherDrives, biosDrive(known, place))
+	}
 	if known != nil {
 		out.ReportedAt, out.Keeps2019 = known.ReportedAt, keeps2019
 		out.Loader, out.Learned = bootloader.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
