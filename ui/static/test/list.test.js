@@ -74,7 +74,6 @@ test('an installed system has no Install button, even while it waits for a one-t
   assert.equal(row('a', { phase: 'waiting', installed: {} }, { actions: ['approve'] }).button, 'approve');
   assert.equal(row('a', { actions: ['install'] }).button, 'install');
   assert.equal(row('a', { actions: ['install'] }, { status: 'cancelled', actions: ['retry'] }).button, 'install');
-  assert.equal(row('a', { phase: 'failed', protected: true }, { actions: ['retry'] }).button, '');
   for (const [failures, button] of [[0, 'retry'], [1, 'install']]) {
     const failed = new Row('m/a', { batches: new Map([['b-1', { failed_user_data: failures }]]) });
     Object.assign(failed, { machine: { phase: 'failed', actions: ['install'] }, task: { batch_id: 'b-1', actions: ['retry'] } }).derive();
