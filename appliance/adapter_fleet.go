@@ -47,16 +47,13 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		// DeferredFor may wait for the disk, so it is called outside View.
 		if end, kept := f.cluster.DeferredFor(t.ID); kept && end.Error == nil && end.Generation == t.Generation {
 			d.Action, d.Reason = fleet.BootLocal, "task "+t.ID+" installed the OS; the other nodes will be updated when they are reachable"
-			d.LocalDrive = driveOf(machine, t.Plan.Erase.DiskID)
+			d.LocalDrive = machine.BIOSDrive(t.Plan.Erase.DiskID)
 		} else {
 			look() // the result may have just been committed
 		}
 	}
 	out := netboot.Decision{Action: pxe.Action(d.Action), MachineID: d.MachineID, Name: d.Name,
-		Reason: d.Reason, LocalDrive: biosDrive(known, d.LocalDrive), SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
-	for _, place := range d.OtherDrives {
-		out.OtherDrives = append(out.OtherDrives, biosDrive(known, place))
-	}
+		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
 	if known != nil {
 		out.ReportedAt, out.Keeps2019 = known.ReportedAt, keeps2019
 		out.Loader, out.Learned = bootloader.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
@@ -68,25 +65,6 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		out.Action, out.BootRequest = pxe.BootProfile, &netboot.BootRequest{Profile: d.Every.Profile, EveryTime: true}
 	}
 	return out
-}
-
-// driveOf is the BIOS number of a disk, counted as State.Boot does for one that is
-// known to be installed.
-func driveOf(m *fleet.Machine, disk wire.DiskID) int {
-	if m == nil || m.Inventory == nil {
-		return 0
-	}
-	n := 0
-	for _, d := range m.Inventory.Disks {
-		switch {
-		case d.Removable:
-		case d.ID() == disk:
-			return n
-		default:
-			n++
-		}
-	}
-	return 0
 }
 
 // BootServed records that a known or expected machine was told to start the agent, and advances its

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // BootAction is what a machine that netboots is told to do.
@@ -162,29 +161,13 @@ func (m *Machine) bootTokens() (out []string) {
 	return out
 }
 
-// localDrive guesses the BIOS number of the installed disk: firmware counts the
-// fixed disks in the order the kernel finds them far more often than not.
+// localDrive guesses the BIOS number of the installed disk.
 func localDrive(m *Machine) int {
-	var disk wire.DiskID
 	switch {
-	case m.Inventory == nil:
-		return 0
 	case m.Installed != nil:
-		disk = m.Installed.Disk
+		return m.BIOSDrive(m.Installed.Disk)
 	case len(m.InstallerDisks) > 0:
-		disk = m.InstallerDisks[0]
-	default:
-		return 0
-	}
-	n := 0
-	for _, d := range m.Inventory.Disks {
-		if d.Removable {
-			continue
-		}
-		if d.ID() == disk {
-			return n
-		}
-		n++
+		return m.BIOSDrive(m.InstallerDisks[0])
 	}
 	return 0
 }

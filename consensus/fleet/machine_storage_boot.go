@@ -14,12 +14,7 @@ func mirrorDrives(m *Machine) []int {
 	if st == nil || len(st.systemArrays()) == 0 || m.Inventory == nil {
 		return nil
 	}
-	var fixed []wire.DiskID
-	for _, d := range m.Inventory.Disks {
-		if !d.Removable {
-			fixed = append(fixed, d.ID())
-		}
-	}
+	fixed := m.biosDrives()
 	// A replacement that the agent has not seen is taken to be where the planned disk was.
 	planned := []wire.DiskID{m.Installed.Disk, st.Planned.Mirror.Second}
 	members := st.Array(st.systemArrays()[0].Name).Members
