@@ -106,5 +106,7 @@ func (p *Profile) AsRead(values map[string]string) *Profile {
 
 // CheckSettings refuses settings that no machine could be installed with. img is nil if they name a profile.
 func (s *State) CheckSettings(set Settings, img *Image) error {
-	return planner.CheckSettings(keeper{before: s}.withReadAnswers(s.planInput(nil, SpecOf(set), img)))
+	in := s.planInput(nil, SpecOf(set), img)
+	in.Settings.Names = set.Names // a spec has one machine's hostname instead
+	return planner.CheckSettings(keeper{before: s}.withReadAnswers(in))
 }
