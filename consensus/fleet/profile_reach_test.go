@@ -128,7 +128,7 @@ func TestWhatEachInstallerDoesToOtherDisks(t *testing.T) {
 			storageDisk("C", mdMember("y")), storageDisk("D", ceph)},
 			[]string{"A B C", group, member, "A B C", "A B C"}},
 		"a cached array": {[]wire.Disk{storageDisk("A", "bcache"), storageDisk("B", mdMember("x"), unread), storageDisk("C", mdMember("x"), unread)},
-			[]string{"A B C", "A", "A", "A", unknownName}},
+			[]string{"A B C", "A", "A", "A", "installer_may_rename_nested"}},
 		"firmware RAID": {[]wire.Disk{storageDisk("A", "isw-raid"), storageDisk("B", "isw-raid")},
 			[]string{firmware, "A B", firmware, firmware, "A B"}},
 	} {

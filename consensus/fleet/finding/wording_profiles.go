@@ -9,6 +9,7 @@ var aboutProfiles = Wording{
 	"installer_chooses_disk":       "the installer of profile {profile} chooses its own disk, so LPMOS will not know which disk has the OS",
 	"installer_hides_raid_member":  "disk {disk} is a member of a firmware RAID array, which its installer does not offer as a disk",
 	"installer_may_rename_group":   "its installer renames any {storage} called {name}, and the name of the one on disk {disk} is unknown|; to read it, run lpmos machine boot {machine} agent --restart",
+	"installer_may_rename_nested":  "its installer renames any {storage} called {name}, and LPMOS cannot read the storage inside the RAID array on disk {disk}|; detach that array's disks for the install",
 	"installer_refuses_key":        "profile {profile} cannot apply the SSH keys: {reason}",
 	"installer_renames_group":      "its installer would rename {storage} {name} on disk {disk}, whose OS would then no longer boot|; to replace that OS, install with --disk {disk}",
 	"installer_skips_disk":         "profile {profile} takes {count} disks, but no answer file that its installer gets uses {variable}|; use that variable, or remove the variables of that disk and later ones, also from comments and unused files",

@@ -136,6 +136,8 @@ func (r reach) nameConflict(m *planning.Machine, d wire.Disk, g wire.Group) *wir
 		case g.Kind != wanted.Kind:
 		case g.Name == wanted.Name:
 			return orEmptyFirst(found("installer_renames_group", "storage", storage, "name", g.Name, "disk", disk), m, d)
+		case g.ID == "" && g.Array != "":
+			return orEmptyFirst(found("installer_may_rename_nested", "storage", storage, "name", wanted.Name, "disk", disk), m, d)
 		case g.ID == "":
 			return found("installer_may_rename_group", "storage", storage, "name", wanted.Name, "disk", disk, "machine", m.Name)
 		}
