@@ -75,10 +75,10 @@ func (r *rack) installDebian(flags ...string) {
 	r.declareStaticMachine(m, "deb-01", key)
 	installed := r.start(r.lpmos(append([]string{"install", "deb-01", "--profile", "debian", "--confirm", "1", "--wait"}, flags...)...))
 
-	// Each of these waits has its own timeout.
+	// Each of these waits has its own timeout. OVMF tries SATA disks before the network, so there may be no further netboot.
 	line := 0
 	for _, pattern := range []string{"LPMOS: booting profile debian, once", "SCREEN: .*Installing the base system",
-		"grub-install ran successfully", "LPMOS: booting from the local disk"} {
+		"grub-install ran successfully", "Running /usr/lib/finish-install.d/94save-logs"} {
 		match := r.waitSerial(m.Name, pattern+"|"+debianFailure, line)
 		if regexp.MustCompile(debianFailure).MatchString(match.Text) {
 			r.t.Fatalf("the console shows %q, want %q", match.Text, pattern)
