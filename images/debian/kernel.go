@@ -154,7 +154,7 @@ func (c Cache) merge(ctx context.Context, packages []Unpacked) (string, error) {
 	if _, err := run(ctx, "", "cp", append(args, work)...); err != nil {
 		return "", fmt.Errorf("package cache: %w", err)
 	}
-	return dir, os.Rename(work, dir)
+	return dir, publish(work, dir)
 }
 
 // UnpacksModules reports whether the kernel takes modules that are packed with xz.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -56,7 +58,12 @@ func extract(ctx context.Context, deb, work, dir string) error {
 	if _, err := run(ctx, "", "dpkg-deb", "-x", deb, tree); err != nil {
 		return err
 	}
-	if err := os.Rename(tree, dir); err != nil {
+	return publish(tree, dir)
+}
+
+// publish moves a finished tree to its place in the cache. If another process was faster, it has put the same files there.
+func publish(tree, dir string) error {
+	if err := os.Rename(tree, dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("package cache: %w", err)
 	}
 	return nil

@@ -65,3 +65,19 @@ func TestStoreChecksEachPackageOfADownload(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoProcessesCanCacheTheSamePackage(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "lib")
+	for _, process := range []string{"first", "second"} {
+		tree := t.TempDir()
+		if err := os.WriteFile(filepath.Join(tree, "lib.so"), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := publish(tree, dir); err != nil {
+			t.Errorf("the %s process: %v", process, err)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(dir, "lib.so")); err != nil {
+		t.Error(err)
+	}
+}
