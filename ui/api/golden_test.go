@@ -68,11 +68,13 @@ func newGallery(t *testing.T) (*apitest.Node, *api.Server) {
 }
 
 func TestOpenAPIDocumentIsTheOneCheckedIn(t *testing.T) {
-	s, err := api.New(apitest.NewNode().Config())
-	if err != nil {
-		t.Fatal(err)
+	for range 2 { // a later server shares the first one's schemas
+		s, err := api.New(apitest.NewNode().Config())
+		if err != nil {
+			t.Fatal(err)
+		}
+		golden(t, "openapi.json", s.OpenAPI())
 	}
-	golden(t, "openapi.json", s.OpenAPI())
 }
 
 func TestFixtures(t *testing.T) {

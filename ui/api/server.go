@@ -66,9 +66,30 @@ func New(cfg Config) (*Server, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log, Sealer: cfg.Sealer, Outage: cfg.Emergency})
+	openapi.Describe(s.addRoutes)
+	// Few nodes are ever asked for the document, and it would take a third of a small node's start.
+	s.openapi = sync.OnceValue(func() []byte {
+		doc, err := openapi.Publish(*s.api.OpenAPI())
+		if err != nil { // it depends only on the program
+			panic(fmt.Errorf("failed to generate the OpenAPI document: %w", err))
+		}
+		return doc
+	})
+	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
+	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		fmt.Fprintln(w, "ok")
+		if s.isLagging() { // still a 200: a restart would only make it start over
+			_, _ = fmt.Fprintln(w, "This node is lagging; see /readyz.")
+		}
+	}))
+	return s, nil
+}
+
+func (s *Server) addRoutes(doc *huma.OpenAPI) {
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: strictjson.Decode}
 	s.api = huma.NewAPI(huma.Config{
-		OpenAPI: openapi.NewDocument(),
+		OpenAPI: doc,
 		// The short name is what huma makes of application/problem+json.
 		Formats:                      map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat:                "application/json",
@@ -117,24 +138,7 @@ func New(cfg Config) (*Server, error) {
 	s.peopleRoutes()
 	s.ssoRoutes()
 	s.requestRoutes()
-	openapi.DescribeEvents(s.api.OpenAPI())
-	// Few nodes are ever asked for the document, and it would take a third of a small node's start.
-	s.openapi = sync.OnceValue(func() []byte {
-		doc, err := openapi.Publish(*s.api.OpenAPI())
-		if err != nil { // it depends only on the program
-			panic(fmt.Errorf("failed to generate the OpenAPI document: %w", err))
-		}
-		return doc
-	})
-	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
-	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		fmt.Fprintln(w, "ok")
-		if s.isLagging() { // still a 200: a restart would only make it start over
-			_, _ = fmt.Fprintln(w, "This node is lagging; see /readyz.")
-		}
-	}))
-	return s, nil
+	openapi.DescribeEvents(doc)
 }
 
 // Auth returns the server's authenticator.

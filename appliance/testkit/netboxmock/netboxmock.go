@@ -151,7 +151,7 @@ func (s *Server) page(u *url.URL, objects []func() object) object {
 }
 
 func slug(name string) string {
-	return strings.NewReplacer(" ", "-", ":", "").Replace(strings.ToLower(name))
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), " ", "-"), ":", "")
 }
 
 // devices ignores unknown filters, as NetBox does. That includes "rack".

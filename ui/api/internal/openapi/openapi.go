@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -38,8 +39,21 @@ func schemaName(t reflect.Type, hint string) string {
 	return huma.DefaultSchemaNamer(t, hint)
 }
 
-// NewDocument is the OpenAPI document before any route is added.
-func NewDocument() *huma.OpenAPI {
+// typeSchemas depend only on the program, and making them is most of a server's start. So the servers of one process,
+// of which tests have thousands, share them. Only the first document writes to the registry.
+var (
+	typeSchemas = newRegistry()
+	describing  sync.Mutex
+)
+
+// Describe calls addRoutes with a new OpenAPI document.
+func Describe(addRoutes func(*huma.OpenAPI)) {
+	describing.Lock()
+	defer describing.Unlock()
+	addRoutes(newDocument())
+}
+
+func newDocument() *huma.OpenAPI {
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "LPMOS", Version: "v1",
@@ -50,7 +64,7 @@ func NewDocument() *huma.OpenAPI {
 				"Future versions may add fields, enum values and frame types to responses. Requests with unknown fields are rejected."},
 		Servers:  []*huma.Server{{URL: "/", Description: "The node serving this document. You can use any node in the cluster"}},
 		Security: []map[string][]string{{"token": {}}, {"session": {}}},
-		Components: &huma.Components{Schemas: newRegistry(), SecuritySchemes: map[string]*huma.SecurityScheme{
+		Components: &huma.Components{Schemas: typeSchemas, SecuritySchemes: map[string]*huma.SecurityScheme{
 			"token": {Type: "http", Scheme: "bearer", Description: "API token created with lpmos token add"},
 			"session": {Type: "apiKey", In: "cookie", Name: "__Host-lpmos",
 				Description: "Set by POST /api/v1/session. The cookie has a different name over plain HTTP on loopback"},
