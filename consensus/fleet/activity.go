@@ -48,6 +48,7 @@ type Activities struct {
 	machine *Machine
 	task    *Task
 	rollout string
+	at      time.Time
 	current uint64 // a bit for each Activity
 }
 
@@ -59,7 +60,7 @@ func (s *State) Activities(m *Machine, at time.Time) Activities {
 // ActivitiesOf is State.Activities for a caller outside the state. t is the machine's latest task or nil, and rollout
 // is the result of State.RolloutCountingOn. With the zero time, nothing has expired.
 func ActivitiesOf(m *Machine, t *Task, rollout string, at time.Time) Activities {
-	a := Activities{machine: m, task: t, rollout: rollout}
+	a := Activities{machine: m, task: t, rollout: rollout, at: at}
 	add := func(activity Activity, isCurrent bool) {
 		if isCurrent {
 			a.current |= 1 << activity

@@ -52,7 +52,8 @@ func (a Activities) OfferedForTask(t *Task) []string {
 		case "approve", "scan":
 			return !a.Allow(ActionApprove)
 		case "retry":
-			return !a.Allow(ActionApprove) || (!t.Open() && !a.Allow(ActionInstall))
+			hasExpired := !a.at.IsZero() && t.Lapsed(a.at) // that may not be in the log yet
+			return hasExpired || !a.Allow(ActionApprove) || (!t.Open() && !a.Allow(ActionInstall))
 		case "delete": // its installer's answers are made from the task's plan
 			return a.has(ActivityUnreportedInstaller) && a.machine.LastBoot.TaskID == t.ID
 		}

@@ -225,7 +225,11 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 			r.Turns[i] = Turn{Stage: turn.Stage, Since: c.At} // a late webhook or service gets its time again
 		}
 	}
-	for _, stop := range s.blockers(b, c.At) {
+	blockers = s.blockers(b, c.At)
+	if s.level >= LevelEvidence && b.firstStop(blockers) == nil {
+		blockers = nil // it goes on waiting for its second approver
+	}
+	for _, stop := range blockers {
 		if !skip && !s.isRepaired(b, stop.Place) {
 			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), s.RollAdvice(b, &stop))
 		}

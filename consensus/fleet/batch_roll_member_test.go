@@ -206,6 +206,8 @@ func TestARolloutThatHasBegunStopsForASecondApprover(t *testing.T) {
 	r.expect("")
 	r.reloadSnapshot()
 	r.answers(firstAdmin, steerRollout(BatchResume), "needs a second approver")
+	r.must(steerRollout(BatchPause), steerRollout(BatchResume)) // a pause can be taken back meanwhile
+	r.expect("")
 	r.must(ProtectMachine{MachineID: "m0", Protected: true})
 	r.expect(StopProtected)
 }

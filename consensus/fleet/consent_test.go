@@ -130,6 +130,41 @@ func TestAFailedStartOutlastsReadingsAndCanBeRetried(t *testing.T) {
 	}
 }
 
+func TestAFailedStartWhoseApprovalHasExpiredOffersNoRetry(t *testing.T) {
+	t.Parallel()
+	r := reinstalling(t)
+	r.must(r.approveShowing("t1", ChangeRestart))
+	r.failPower(ProblemPassword)
+	task := r.task("t1")
+	for at, want := range map[time.Time]bool{r.at: true, task.Approval.ExpiresAt: false} {
+		offered := r.s.Activities(r.machine("m1"), at).OfferedForTask(task)
+		if slices.Contains(offered, "retry") != want {
+			t.Errorf("at %v: got %v, want a retry: %t", at, offered, want)
+		}
+	}
+}
+
+func TestAMachineWhoseBMCChangesWhileItShutsDownStaysFlagged(t *testing.T) {
+	t.Parallel()
+	r := reinstalling(t)
+	r.must(RaiseLevel{Level})
+	r.must(r.approveShowing("t1", ChangeRestart))
+	r.must(r.reads(PowerShutDown, PowerOn))
+	r.must(PutBMC{MachineID: "m1", Address: new("10.0.9.2")}, PutBMC{MachineID: "m1", Address: new("10.0.9.1")})
+	for _, state := range []string{PowerOn, PowerOff} {
+		r.must(AskPower{MachineID: "m1", Action: PowerStatus})
+		r.must(r.reads(PowerDone, state))
+		if r.power().Failure() == nil {
+			t.Fatalf("after the reading %q, the machine no longer needs attention", state)
+		}
+	}
+	r.must(AskPower{MachineID: "m1", Action: PowerStatus})
+	r.must(r.reads(PowerDone, PowerOn))
+	if failure := r.power().Failure(); failure != nil {
+		t.Errorf("the machine runs again, but still has %+v", failure)
+	}
+}
+
 func TestAStartErasesOnlyWhatThePersonWasTold(t *testing.T) {
 	t.Parallel()
 	r := reinstalling(t)

@@ -404,11 +404,13 @@ func FuzzDecodeEntry(f *testing.F) {
 	}
 	// Every input is applied among all these entries, so they are decoded only once.
 	decoded := make([][]Command, len(entries))
+	seeded := map[string]bool{} // most entries recur in the logs of later levels
 	for i, e := range entries {
 		if old, err := DecodeEntry(e); err == nil {
 			decoded[i] = old
 		}
-		if !testing.Short() || i%20 == 0 {
+		if !seeded[string(e)] && (!testing.Short() || i%20 == 0) {
+			seeded[string(e)] = true
 			f.Add(e)
 		}
 	}

@@ -174,6 +174,19 @@ func (s *State) followBMC(m, old *Machine, restoreUser bool) {
 	} else if old.Power.OwesStart() {
 		m.name("its BMC was changed while it was being restarted, so it may be off", old.Power.CheckedAt)
 	}
+	if s.level < LevelEvidence || !m.HasBMC() {
+		return
+	}
+	// The OS may still be shutting down, so a reading of "on" does not end that warning yet.
+	switch old.Power.Shutdown {
+	case ShutdownSent:
+		p.Shutdown = ShutdownPossible
+		p.DoubtUntil = old.Power.CheckedAt.Add(2 * s.PowerPolicy().SoftOff)
+	case ShutdownPossible:
+		p.Shutdown = ShutdownPossible
+		p.DoubtUntil = old.Power.DoubtUntil
+	default:
+	}
 }
 
 func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {

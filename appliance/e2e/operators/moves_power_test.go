@@ -3,6 +3,7 @@ package operators
 import (
 	"cmp"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -36,7 +37,7 @@ func (w *world) power() {
 		if request.CancelInstall && approved[m.ID] != "" {
 			w.hostOf[m.ID].cancelled(approved[m.ID])
 		}
-		c.installShown = c.installShown || p.hasJustRead(approved[m.ID])
+		c.installShown = c.installShown || p.hasJustRead(approved[m.ID]) || w.waitsForTurn(m.ID)
 		w.hostOf[m.ID].allowRequest(c)
 	})
 }
@@ -63,7 +64,7 @@ func (w *world) powerSeveral() {
 			effect := a.Shown[m.ID]
 			installShown := effect.Install != nil && !a.CancelInstall
 			w.hostOf[m.ID].allowRequest(consent{by: p, action: action, shutdown: effect.ShutsDown(),
-				installShown: installShown || p.hasJustRead(approved[m.ID])})
+				installShown: installShown || p.hasJustRead(approved[m.ID]) || w.waitsForTurn(m.ID)})
 		}
 	})
 }
@@ -77,6 +78,15 @@ func (w *world) approvedInstalls() map[string]string {
 		}
 	}
 	return subjects
+}
+
+// waitsForTurn reports whether only a rollout can start the machine's install. Its turn may come during a user's reboot.
+func (w *world) waitsForTurn(id string) (waits bool) {
+	w.leader().View(func(s *fleet.State) {
+		t := s.Task(cmp.Or(s.Machine(id), fleet.NoMachine).TaskID)
+		waits = t != nil && t.WaitsForTurn
+	})
+	return waits
 }
 
 // hasJustRead reports whether a script knows of an approved install. It cannot send back what it has seen,
