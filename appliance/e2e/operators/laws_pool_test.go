@@ -157,6 +157,7 @@ func (h *host) judgePoolWrite(t *fleet.Task) {
 		h.tenancy.holder = ""
 		return
 	}
+	h.resetShown = slices.ContainsFunc(h.consents, func(c *consent) bool { return c.subject == t.ID && c.resets })
 	h.judgeSecrets(newOS, string(t.Spec.UserData))
 	for _, d := range h.disks {
 		if d.lastHolder != "" && d.lastHolder != h.tenancy.holder && !slices.Contains(h.tenancy.approved, d.serial) {
