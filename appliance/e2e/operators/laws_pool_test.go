@@ -167,5 +167,17 @@ func (h *host) judgePoolWrite(t *fleet.Task) {
 	}
 }
 
+// covers reports whether a consent is the holder's, and erases only disks that were approved for the pool. t may be nil.
+func (t *tenancy) covers(c consent) bool {
+	if t == nil || t.heldBy() != c.by.name || c.subject == oneTimeBoot {
+		return false
+	}
+	approved := 0
+	for _, serial := range t.approved {
+		approved += strings.Count(c.erases.disks, "["+serial+" ")
+	}
+	return approved == strings.Count(c.erases.disks, "[")
+}
+
 // allowsShutdown reports whether the machine is in the pool, and may lose its power. t may be nil.
 func (t *tenancy) allowsShutdown() bool { return t != nil && (t.heldBy() == "" || t.asked) }

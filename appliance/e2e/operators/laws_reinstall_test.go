@@ -37,7 +37,7 @@ func (w *world) noteOrders(request types.BatchRequest, b types.Batch) {
 		}
 		o := order{named: []string{asked.Disk, m.Disk}, erasesSets: asked.OldData == fleet.EraseData,
 			erasesOthers: asked.EraseOthers != "" || preset.EraseOthers != ""}
-		if !request.Reinstall {
+		if !request.Reinstall || w.lacksItsOSDisk(item.MachineID) {
 			var task types.Task
 			w.read(anna, "GET /tasks/"+item.TaskID, nil, &task)
 			o = order{isInstall: true, erasesSets: task.Settings.OldData == fleet.EraseData}
@@ -47,6 +47,12 @@ func (w *world) noteOrders(request types.BatchRequest, b types.Batch) {
 		}
 		w.orders[item.TaskID] = o
 	}
+}
+
+// lacksItsOSDisk is true of a spare, and after the OS volume was deleted. A reinstall then has the rules of an install.
+func (w *world) lacksItsOSDisk(id string) (lacks bool) {
+	w.leader().View(func(s *fleet.State) { lacks = s.Machine(id).Inherited != nil })
+	return lacks
 }
 
 // judgeLoss is called before a task changes the first byte of these disks.

@@ -118,7 +118,7 @@ func (h *host) allow(c consent) {
 	c.at, c.until = time.Now(), time.Now().Add(requestLife)
 	if c.erases != (erasure{}) {
 		c.until = c.at.Add(h.approvalLife)
-		c.complete = !h.twoPeople || slices.ContainsFunc(h.consents, func(first *consent) bool {
+		c.complete = !h.twoPeople || h.tenancy.covers(c) || slices.ContainsFunc(h.consents, func(first *consent) bool {
 			return first.lasts() && first.erases == c.erases && first.by != c.by
 		})
 		c.shutdown = c.shutdown && c.complete
