@@ -37,7 +37,7 @@ type Power struct {
 	// Earlier is a failed start that still needs a person, though the BMC has been tried again since.
 	Earlier  *PowerProblem `json:"earlier,omitempty"`
 	Shutdown Shutdown      `json:"shutdown,omitempty"`
-	// DoubtUntil is how long after a restore or a change of the BMC a running system may still be on its way down.
+	// DoubtUntil is how long after a restore a running system may still be on its way down.
 	DoubtUntil time.Time `json:"doubt_until,omitzero"`
 
 	// Identity is what the BMC said about its machine at the first contact. It is kept as Pin is.

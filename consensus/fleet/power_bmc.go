@@ -174,18 +174,8 @@ func (s *State) followBMC(m, old *Machine, restoreUser bool) {
 	} else if old.Power.OwesStart() {
 		m.name("its BMC was changed while it was being restarted, so it may be off", old.Power.CheckedAt)
 	}
-	if s.level < LevelEvidence || !m.HasBMC() {
-		return
-	}
-	// The OS may still be shutting down, so a reading of "on" does not end that warning yet.
-	switch old.Power.Shutdown {
-	case ShutdownSent:
-		p.Shutdown = ShutdownPossible
-		p.DoubtUntil = old.Power.CheckedAt.Add(2 * s.PowerPolicy().SoftOff)
-	case ShutdownPossible:
-		p.Shutdown = ShutdownPossible
-		p.DoubtUntil = old.Power.DoubtUntil
-	default:
+	if s.level >= LevelEvidence && m.HasBMC() && old.Power.OwesStart() {
+		p.Shutdown = old.Power.Shutdown // or a reading of a slow shutdown, or a later request, would end that warning
 	}
 }
 

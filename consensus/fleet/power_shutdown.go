@@ -14,7 +14,7 @@ const (
 	ShutdownSent              // the BMC may have been told, and the system may be on its way down
 	ShutdownDone              // it has been seen off since
 	ShutdownIgnored           // it went on running for longer than a shutdown may take
-	ShutdownPossible          // the state is from a backup or another BMC address, and the machine was not known to be off then
+	ShutdownPossible          // the state is from a backup, and the machine was not known to be off then
 	ShutdownFoundOff          // it has been seen off since that restore
 )
 
