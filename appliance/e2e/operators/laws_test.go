@@ -100,6 +100,8 @@ type ledger struct {
 	// startAsked says that a person's request to start it is under way. That is repeated until the BMC confirms it.
 	startAsked bool
 
+	// cancelledAt is when a consent to a shutdown was last withdrawn.
+	cancelledAt time.Time
 	// resetShown says that the approval of the last install had that restart, and reset is the consent to it.
 	resetShown bool
 	reset      *consent
@@ -175,6 +177,9 @@ func (h *host) cancelled(subject string) {
 	if h.inCycle() {
 		h.count(cancelledInCycle)
 	}
+	if slices.ContainsFunc(h.consents, (*consent).allowsShutdown) {
+		h.cancelledAt = time.Now()
+	}
 	h.end(subject)
 }
 
@@ -247,7 +252,8 @@ func (h *host) judgeShutdown() (lostPower func()) {
 	c := h.consentToShutdown()
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
-	if c == nil && !restarting && !h.tenancy.allowsShutdown() {
+	wasOnItsWay := time.Since(h.cancelledAt) < time.Second // a cancel cannot overtake a request to the BMC
+	if c == nil && !restarting && !wasOnItsWay && !h.tenancy.allowsShutdown() {
 		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
 	}
 	h.count(shutDown)
