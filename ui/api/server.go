@@ -78,7 +78,7 @@ func New(cfg Config) (*Server, error) {
 	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
 	s.mux.Handle("GET /healthz", auth.Anyone, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		fmt.Fprintln(w, "ok")
+		_, _ = fmt.Fprintln(w, "ok")
 		if s.isLagging() { // still a 200: a restart would only make it start over
 			_, _ = fmt.Fprintln(w, "This node is lagging; see /readyz.")
 		}
