@@ -194,11 +194,11 @@ func TestAnInstallerAndASecondUsedDisk(t *testing.T) {
 		t.Fatal("the bound installer changed the second disk")
 	}
 
-	// The second round shows that an unbound install does not make the other disk a part of its OS.
-	for _, profile := range [][]string{{"--profile", "unbound"}, nil} {
+	// The second round shows that an unbound install records its OS on no disk, since it was given none.
+	for round, profile := range [][]string{{"--profile", "unbound"}, nil} {
 		starts, shutdowns := r.starts()[0], r.fleet.count(sim.OSStoppedLine)
 		r.wantRefusal("--erase-data", slices.Concat(reinstall, profile, []string{"--confirm", "2"})...)
-		r.wantSecondDiskAsOtherData()
+		r.wantSecondDiskAsOtherData(1 - round)
 		if got := r.fleet.count(sim.OSStoppedLine); got != shutdowns {
 			t.Errorf("the refused reinstall shut the machine down")
 		}
@@ -208,15 +208,16 @@ func TestAnInstallerAndASecondUsedDisk(t *testing.T) {
 }
 
 // wantSecondDiskAsOtherData checks the review of a reinstall with the unbound profile.
-func (r *installerRack) wantSecondDiskAsOtherData() {
+func (r *installerRack) wantSecondDiskAsOtherData(osDisks int) {
 	r.t.Helper()
 	request := types.BatchRequest{Reinstall: true, Restart: true, Settings: fleet.Settings{Profile: "unbound"}}
 	request.Select = "*"
 	var review types.Review
 	r.mustCall("POST", "/api/v1/batches/plan", request, &review)
 	row := review.Machines[0]
-	if row.OnlyOldOS || len(row.OldSystem) != 1 || len(row.OtherData) != 1 || row.OtherData[0].Serial != "SIMD00000B" {
-		r.t.Errorf("got the old OS on %v and other data on %v, want only the second disk as other data", row.OldSystem, row.OtherData)
+	if row.OnlyOldOS || len(row.OldSystem) != osDisks || len(row.OtherData) != 2-osDisks || row.OtherData[0].Serial != "SIMD00000B" {
+		r.t.Errorf("got the old OS on %v and other data on %v, want %d OS disks and the second disk as other data",
+			row.OldSystem, row.OtherData, osDisks)
 	}
 }
 
