@@ -71,7 +71,7 @@ var batchTrials = map[string]trial{
 }
 
 // invalidInput matches the refusals that other settings would avoid.
-var invalidInput = regexp.MustCompile(`has not been read since profile|no disk matching|requires \d+ disks|--erase-others`)
+var invalidInput = regexp.MustCompile(`has not been read since profile|no disk matching|requires \d+ disk|--erase-others`)
 
 // judgeOffers tries the actions once in each situation of a sequence, because a trial costs more than a move.
 func (m *mix) judgeOffers(machines []types.Machine) {
