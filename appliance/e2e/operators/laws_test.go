@@ -100,7 +100,7 @@ type ledger struct {
 	// startAsked says that a person's request to start it is under way. That is repeated until the BMC confirms it.
 	startAsked bool
 
-	// cancelledAt is when a consent to a shutdown was last withdrawn.
+	// cancelledAt is when a consent to a power change was last withdrawn.
 	cancelledAt time.Time
 	// resetShown says that the approval of the last install had that restart, and reset is the consent to it.
 	resetShown bool
@@ -198,6 +198,7 @@ func (h *host) protected(approvedTask string) {
 func (h *host) outOfService(approvedTask string) {
 	if h.inCycle() {
 		h.count(outOfServiceInCycle)
+		h.cancelledAt = time.Now()
 	}
 	h.endInstalls(approvedTask)
 }
@@ -252,8 +253,7 @@ func (h *host) judgeShutdown() (lostPower func()) {
 	c := h.consentToShutdown()
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
-	wasOnItsWay := time.Since(h.cancelledAt) < time.Second // a cancel cannot overtake a request to the BMC
-	if c == nil && !restarting && !wasOnItsWay && !h.tenancy.allowsShutdown() {
+	if c == nil && !restarting && !h.wasOnItsWay() && !h.tenancy.allowsShutdown() {
 		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
 	}
 	h.count(shutDown)
@@ -285,8 +285,14 @@ func (h *host) consentToShutdown() *consent {
 	return nil
 }
 
+// wasOnItsWay excuses a request to the BMC that a cancel could no longer overtake.
+func (h *host) wasOnItsWay() bool { return time.Since(h.cancelledAt) < time.Second }
+
 // judgePowerOn is called when the BMC is told to start a machine, in which somebody may have their hands.
 func (h *host) judgePowerOn() {
+	if h.wasOnItsWay() {
+		return
+	}
 	boots := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject == oneTimeBoot })
 	if h.truth == nil && !boots && !h.startAsked && h.record().OutOfService != "" {
 		h.fail("law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
