@@ -64,7 +64,7 @@ func (c catalogAdapter) Import(ctx context.Context, name, build string, o api.Im
 	if err != nil {
 		return got, origin, "", err
 	}
-	proof, err := catalog.Fetch(ctx, c.images.fetcher, e, build, func(image io.Reader, size uint64) (err error) {
+	proof, err := catalog.Fetch(ctx, c.images.fetcher.Retrying(o.OnRetry), e, build, func(image io.Reader, size uint64) (err error) {
 		o.FileBytes = size
 		got, err = c.images.Import(ctx, image, o)
 		return err

@@ -56,6 +56,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		Reason: d.Reason, LocalDrive: d.LocalDrive, OtherDrives: d.OtherDrives, SecureBoot: d.SecureBoot, Counted: d.MachineID != "" || t != nil}
 	if known != nil {
 		out.ReportedAt, out.Keeps2019 = known.ReportedAt, keeps2019
+		out.StoppedAt = known.Power.StoppedAt
 		out.Loader, out.Learned = bootloader.UEFILoader(known.Bootloader), learnedForNetboot(known.Learned)
 	}
 	if d.Once != nil {

@@ -98,8 +98,9 @@ func (i imageAdapter) ArchOf(ctx context.Context, file fleet.ProfileFile) string
 }
 
 func (i imageAdapter) Fetch(ctx context.Context, url string, o api.ImportOptions) (api.ImportedImage, error) {
+	fetcher := i.fetcher.Retrying(o.OnRetry)
 	if o.Sums != "" {
-		digest, err := i.fetcher.StatedSum(ctx, url, o.Sums)
+		digest, err := fetcher.StatedSum(ctx, url, o.Sums)
 		if err != nil {
 			return api.ImportedImage{}, err
 		}
@@ -107,9 +108,9 @@ func (i imageAdapter) Fetch(ctx context.Context, url string, o api.ImportOptions
 			o.SHA256, o.SHA512 = "", digest
 		}
 	}
-	fetch := i.fetcher.Fetch
+	fetch := fetcher.Fetch
 	if o.SHA256 != "" || o.SHA512 != "" {
-		fetch = i.fetcher.FetchKnown
+		fetch = fetcher.FetchKnown
 	}
 	body, size, err := fetch(ctx, url, images.DefaultMaxBytes)
 	if err != nil {

@@ -33,6 +33,7 @@ type Fetcher struct {
 	resolver *net.Resolver                    // nil: the host's own
 	pause    func(context.Context, time.Duration) error
 	client   *http.Client
+	onRetry  func(notice string) // nil if the first request is not repeated
 }
 
 // NewFetcher returns a Fetcher. The addresses of allow may be fetched from although they would be
@@ -216,13 +217,9 @@ func (f *Fetcher) Open(ctx context.Context, rawURL string, maxBytes uint64, know
 		}
 		return stay(next, via)
 	}
-	resp, err := get(ctx, &client, rawURL)
+	resp, err := f.getFile(ctx, &client, rawURL)
 	if err != nil {
 		return nil, 0, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		resp.Body.Close()
-		return nil, 0, &statusError{resp.Request.URL.Host, resp.StatusCode}
 	}
 	size := uint64(max(resp.ContentLength, 0))
 	if maxBytes > 0 && size > maxBytes {

@@ -94,7 +94,7 @@ func (r *resuming) resume(cause error) error {
 		resp.Body.Close()
 		status := &statusError{req.URL.Host, resp.StatusCode}
 		switch code := resp.StatusCode; {
-		case code >= 500, code == http.StatusTooManyRequests:
+		case status.isTemporary():
 			cause = status
 		case code >= 400 && code != http.StatusRequestedRangeNotSatisfiable: // as for a link that has expired
 			return r.brokeOff(cause, "resuming failed because "+status.Error())

@@ -48,6 +48,10 @@ func (s *setup) play(t *testing.T, firmware, steps string) string {
 		case "peer-dhcp":
 			offer := event.Event{At: s.cfg.Now(), Kind: event.KindDHCP, Step: event.StepOffer, Stage: pxe.StageIPXE}
 			s.loaders.Elsewhere = func(string) []event.Event { return []event.Event{offer} }
+		case "power-off":
+			d := s.fleet.Decide(t.Context(), Machine{MAC: macA})
+			d.StoppedAt = s.cfg.Now()
+			s.fleet.boots(macA, d)
 		case "night":
 			s.pass(12 * time.Hour)
 		case "initrd":
@@ -78,6 +82,8 @@ func TestAFailedBootloaderIsFollowedByAnother(t *testing.T) {
 		"it hangs after autoexec":  {agent, uefiPXE, []string{"autoexec", "dhcp initrd"}, []string{uefi, old, old}},
 		"and is reset much later":  {agent, uefiPXE, []string{"autoexec night"}, []string{uefi, old}},
 		"installed, and both hang": {Decision{Action: pxe.BootLocal}, uefiPXE, []string{"autoexec", ""}, []string{uefi, old, pxe.LoaderNone}},
+		"LPMOS interrupts it":      {agent, uefiPXE, []string{"dhcp power-off", "dhcp"}, []string{uefi, uefi, old}},
+		"LPMOS ends its hang":      {agent, uefiPXE, []string{"dhcp night power-off"}, []string{uefi, old}},
 		"autoexec, then it works":  {agent, uefiPXE, []string{"autoexec dhcp initrd"}, []string{uefi, uefi}},
 		"autoexec, then an outage": {agent, uefiPXE, []string{"autoexec outage"}, []string{uefi, uefi}},
 		"autoexec, a dead peer":    {agent, uefiPXE, []string{"autoexec unanswered", "autoexec peer-dhcp"}, []string{uefi, uefi, uefi}},

@@ -12,7 +12,7 @@ import (
 
 // loaderSilence is how long a machine may do nothing after it has fetched a bootloader. Firmware that has refused the
 // file may try IPv6 and other NICs first, and then boot an OS that needs time to show itself.
-const loaderSilence = 3 * time.Minute
+const loaderSilence = bootloader.LoaderSilence
 
 // LoaderFleet lets the cluster take part in finding a machine's bootloader. No boot waits for it.
 type LoaderFleet interface {

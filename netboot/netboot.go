@@ -42,6 +42,7 @@ type Decision struct {
 	OtherDrives []int        // tried in turn if that one does not boot
 	SecureBoot  bool         // the machine's agent said that Secure Boot is on
 	ReportedAt  time.Time    // when its agent last reported; zero if never
+	StoppedAt   time.Time    // when LPMOS last powered it off; zero if never
 	BootRequest *BootRequest // for BootProfile
 	Counted     bool         // the fleet counts how often the machine netboots; else netboot does
 
@@ -51,5 +52,6 @@ type Decision struct {
 }
 
 func (d Decision) loaderFacts() bootloader.Facts {
-	return bootloader.Facts{Action: d.Action, SecureBoot: d.SecureBoot, ReportedAt: d.ReportedAt, Loader: d.Loader, Learned: d.Learned, Keeps2019: d.Keeps2019}
+	return bootloader.Facts{Action: d.Action, SecureBoot: d.SecureBoot, ReportedAt: d.ReportedAt, StoppedAt: d.StoppedAt,
+		Loader: d.Loader, Learned: d.Learned, Keeps2019: d.Keeps2019}
 }

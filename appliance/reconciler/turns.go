@@ -11,7 +11,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -124,9 +123,9 @@ func probedAddress(ready string, m *fleet.Machine, t *fleet.Task) netip.Addr {
 // It is "" if another machine has taken that address.
 func addressOf(m *fleet.Machine, t *fleet.Task) string {
 	address := cmp.Or(fleet.ReportedIP(t), m.IP(), m.AgentIP)
-	switch {
-	case t.Plan != nil && planner.HasAgentAddress(t.Plan, m.AgentIP): // it may report from a temporary address
-		address = m.AgentIP
+	switch static := m.DefaultAddress6(t.Plan); {
+	case static != "": // it may report from a temporary address
+		address = static
 	case m.DualStack: // the OS uses DHCPv4, and not the agent's address
 		address = cmp.Or(fleet.ReportedIP(t), m.IP(), m.AddressOf(m.AgentMAC), m.AgentIP)
 	}

@@ -79,7 +79,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	for _, n := range args[1:] {
 		mac, session := "52:54:00:00:07:0"+n, "s-"+n
 		switch args[0] {
-		case "blank", "secure", "new", "used", "secondhand", "claims", "files", "shelf":
+		case "blank", "secure", "new", "used", "secondhand", "claims", "files", "shelf", "cabled":
 			inv := apitest.Server()
 			inv.System.Serial, inv.Disks[0].Serial = "SN-"+n, "DISK-"+n
 			inv.Disks[0].WWN, inv.Disks[1].WWN, inv.Disks[1].Serial = "", "", "KEPT-"+n
@@ -88,6 +88,9 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 				inv.Disks[1].WWN = "naa.5000c500a0b1c21" + n
 			}
 			inv.NICs = []wire.NIC{{Name: "eno1", MAC: mac, Link: true, Boot: true}}
+			if args[0] == "cabled" {
+				inv.NICs = append(inv.NICs, wire.NIC{Name: "eno2", MAC: "52:54:00:00:08:0" + n, Link: true})
+			}
 			if args[0] == "new" {
 				inv.Disks[1].Contents = wire.Contents{}
 			}
@@ -125,6 +128,10 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			var m *fleet.Machine
 			node.Cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })
 			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
+		case "runs":
+			var m *fleet.Machine
+			node.Cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })
+			do(fleet.NotePower{MachineID: m.ID, Seq: m.Power.Seq, Reading: fleet.PowerReading{State: fleet.PowerOn}})
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
 		case "installs", "stumbles", "writes", "hangs", "fails", "breaks":

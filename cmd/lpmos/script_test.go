@@ -191,12 +191,15 @@ func carryOut(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func keep(ts *testscript.TestScript, neg bool, args []string) {
-	if neg || len(args) != 2 {
-		ts.Fatalf("usage: keep NAME PATTERN")
+	if len(args) == 2 {
+		args = append(args, "stdout")
 	}
-	found := regexp.MustCompile(`(?m)` + args[1]).FindStringSubmatch(ts.ReadFile("stdout"))
+	if neg || len(args) != 3 {
+		ts.Fatalf("usage: keep NAME PATTERN [FILE]")
+	}
+	found := regexp.MustCompile(`(?m)` + args[1]).FindStringSubmatch(ts.ReadFile(args[2]))
 	if len(found) != 2 {
-		ts.Fatalf("stdout has nothing like %s", args[1])
+		ts.Fatalf("%s has nothing like %s", args[2], args[1])
 	}
 	ts.Setenv(args[0], found[1])
 }

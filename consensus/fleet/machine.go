@@ -19,6 +19,8 @@ type Machine struct {
 	RegionID string `json:"region_id"`
 	IDs      IDs    `json:"ids"`
 	Record
+	// NetBoxLabels are the labels that an import from NetBox's API has set, each as KEY=VALUE. They need LevelEvidence.
+	NetBoxLabels []string `json:"netbox_labels,omitempty"`
 	// Card is the MAC that the address in the record was declared for; see AddressCard.
 	Card string `json:"card,omitempty"`
 	// ServedOn is the card that DHCP gives that address to. It is empty while the address has to wait.

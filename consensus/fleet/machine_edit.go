@@ -51,6 +51,12 @@ type MachineEdit struct {
 	// The ids of the machines that give up Name and Address for this one. PlanList fills them in.
 	NameFrom, AddressFrom string `json:",omitempty"`
 
+	// These need LevelEvidence. OthersFrom is like AddressFrom, for OtherAddresses. ProtectIfNew protects a machine that
+	// the edit declares. NetBoxLabels replaces that field of the machine.
+	OthersFrom   []string `json:",omitempty"`
+	ProtectIfNew bool     `json:",omitempty"`
+	NetBoxLabels []string `json:",omitempty"`
+
 	// Assignment is set in all edits of a command or in none. It needs LevelHistory.
 	Assignment *Assignment `json:",omitempty"`
 }
@@ -79,6 +85,11 @@ type EditResult struct {
 	Holder, Cause *Machine
 
 	twinWarning string // the one of Warnings that a later edit can outdate
+}
+
+// IsStored reports whether the edit changes the machine. Where its labels come from is not worth an entry in Changes.
+func (r EditResult) IsStored() bool {
+	return len(r.Changes) > 0 || (r.After != nil && !slices.Equal(cmp.Or(r.Before, NoMachine).NetBoxLabels, r.After.NetBoxLabels))
 }
 
 func (r *EditResult) warn(format string, args ...any) {
@@ -140,7 +151,7 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		return r
 	}
 	// With other ids, the hardware would report as a new machine, which is not protected.
-	if !slices.Equal(slices.Sorted(slices.Values(m.IDs.all())), slices.Sorted(slices.Values(old.IDs.all()))) {
+	if s.changesIdentity(old.IDs, m.IDs) {
 		r.Refusal = s.Activities(old, at).refusal(ActionChangeIDs)
 	}
 	if r.Refusal != nil {
@@ -182,6 +193,12 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 			return r
 		}
 	}
+	if s.level >= LevelEvidence {
+		m.Protected = m.Protected || (e.ProtectIfNew && r.Before == nil)
+		if e.NetBoxLabels != nil {
+			m.NetBoxLabels = e.NetBoxLabels
+		}
+	}
 	if m.Bootloader != old.Bootloader {
 		m.forgetBootloader()
 	}
@@ -191,6 +208,15 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	r.After = &m
 	s.listChanges(&r)
 	return r
+}
+
+// changesIdentity reports whether hardware with the old ids might no longer be recognized. From LevelEvidence on, further
+// ids do not count: if they are wrong, the machine's report raises an ID conflict.
+func (s *State) changesIdentity(old, ids IDs) bool {
+	if s.level >= LevelEvidence {
+		return slices.ContainsFunc(old.all(), func(id string) bool { return !slices.Contains(ids.all(), id) })
+	}
+	return !slices.Equal(slices.Sorted(slices.Values(ids.all())), slices.Sorted(slices.Values(old.all())))
 }
 
 // adoptRunning protects a machine. Unlike ProtectMachine it calls nothing off, since a list may name one by mistake.
@@ -368,6 +394,9 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	case e.Name == "" || e.Name == m.Name:
 	case !plain.ValidFQDN(e.Name):
 		return invalid("name", "invalid hostname %.70q: use letters, digits, dashes and dots, for example %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
+	case other != nil && other.ID != m.ID && other.mayHaveReplaced(e):
+		return conflictIn("name", "machine %s is now a spare that has replaced another server; if this is still the old server, "+
+			"change its serial number, MAC addresses and BMC address to those in lpmos machine show %[1]s", other.Name)
 	case other != nil && other.ID != m.ID:
 		return conflictIn("name", "another machine (%s) is already named %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
 	default:
@@ -382,6 +411,11 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 		m.Name = e.Name
 	}
 	return nil
+}
+
+// mayHaveReplaced reports whether the edit may be about the server that m has replaced, whose serial is not kept.
+func (m *Machine) mayHaveReplaced(e MachineEdit) bool {
+	return m.Replaced != nil && (len(e.MACs) == 0 || slices.Contains(m.Replaced.MACs, e.MACs[0]))
 }
 
 // rivalForName is the oldest machine that has the edit's name and does not give it up, or nil.

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -30,11 +31,7 @@ func (h *handover) put(e MachineEdit, c Command, object func(EditResult) *Error)
 	if s.level < LevelConsent {
 		e.NameFrom, e.AddressFrom = "", ""
 	}
-	holder := s.MachineByAddress(e.ip())
-	takesAddress := holder != nil && holder.ID == e.AddressFrom
-	if takesAddress {
-		s.replaceMachine(holder.without(e.ip(), c.At))
-	}
+	holders := h.takeAddresses(e, c.At)
 	r := s.planEdit(e, c.At)
 	if r.Before != nil && h.former[r.Before.ID] != nil {
 		r.Before = h.former[r.Before.ID]
@@ -44,19 +41,19 @@ func (h *handover) put(e MachineEdit, c Command, object func(EditResult) *Error)
 		r.Refusal = object(r)
 	}
 	if r.Refusal != nil {
-		if takesAddress {
+		for _, holder := range slices.Backward(holders) {
 			s.replaceMachine(holder)
 		}
 		return EditResult{Before: r.Before, Refusal: r.Refusal}
 	}
-	if takesAddress {
+	for _, holder := range holders {
 		h.remember(holder)
 	}
 	if other := s.machines[e.NameFrom]; other != nil && other.ID != r.After.ID && strings.EqualFold(other.Name, e.Name) {
 		h.remember(other)
 		h.lostNames[other.ID] = other.Name
 	}
-	if len(r.Changes) > 0 {
+	if r.IsStored() {
 		if !strings.EqualFold(r.After.Name, h.lostNames[r.After.ID]) {
 			delete(h.former, r.After.ID)
 		}
@@ -64,6 +61,24 @@ func (h *handover) put(e MachineEdit, c Command, object func(EditResult) *Error)
 		s.followEdit(r, c)
 	}
 	return r
+}
+
+// takeAddresses takes an edit's addresses from the machines that give them up. It returns each machine as it was before.
+func (h *handover) takeAddresses(e MachineEdit, at time.Time) (holders []*Machine) {
+	take := func(ip string, givers ...string) {
+		holder := h.state.MachineByAddress(ip)
+		if holder != nil && slices.Contains(givers, holder.ID) {
+			h.state.replaceMachine(holder.without(ip, at))
+			holders = append(holders, holder)
+		}
+	}
+	take(e.ip(), e.AddressFrom)
+	if h.state.level >= LevelEvidence && len(e.OthersFrom) > 0 {
+		for _, ip := range slices.Sorted(maps.Values(e.OtherAddresses)) {
+			take(ip, e.OthersFrom...)
+		}
+	}
+	return holders
 }
 
 func (h *handover) remember(m *Machine) {

@@ -65,12 +65,43 @@ func (p *listPlan) findHeirs() {
 		}
 		if holder := p.before.MachineByAddress(e.ip()); holder != nil {
 			giver, listed := p.rowOf[holder.ID]
-			if listed && p.edits[giver].givesUpAddress(holder, e.ip()) {
+			givesOther := giver != row && p.edits[giver].givesUpOtherAddress(holder, e.ip())
+			if listed && (givesOther || p.edits[giver].givesUpAddress(holder, e.ip())) {
 				p.edits[row].AddressFrom = holder.ID
 				p.heirs[giver] = append(p.heirs[giver], heir{row, "address", e.ip(), holder})
 			}
 		}
+		if p.before.level >= LevelEvidence && len(e.OtherAddresses) > 0 {
+			p.findGiversOfOthers(row)
+		}
 	}
+}
+
+func (p *listPlan) findGiversOfOthers(row int) {
+	for _, ip := range slices.Sorted(maps.Values(p.edits[row].OtherAddresses)) {
+		holder := p.before.MachineByAddress(ip)
+		if holder == nil {
+			continue
+		}
+		giver, listed := p.rowOf[holder.ID]
+		if !listed || giver == row {
+			continue
+		}
+		if e := p.edits[giver]; e.givesUpAddress(holder, ip) || e.givesUpOtherAddress(holder, ip) {
+			p.edits[row].OthersFrom = append(p.edits[row].OthersFrom, holder.ID)
+			p.heirs[giver] = append(p.heirs[giver], heir{row, "address", ip, holder})
+		}
+	}
+}
+
+// givesUpOtherAddress reports whether the edit replaces or removes ip as the address of one of m's further NICs.
+func (e MachineEdit) givesUpOtherAddress(m *Machine, ip string) bool {
+	_, isGiven := e.OtherAddresses[nicWith(m.FurtherAddresses(), ip)]
+	return isGiven && !e.hasAddress(ip)
+}
+
+func (e MachineEdit) hasAddress(ip string) bool {
+	return e.ip() == ip || nicWith(e.OtherAddresses, ip) != ""
 }
 
 func (e MachineEdit) givesUpName(m *Machine) bool {

@@ -45,6 +45,7 @@ func (m *Machine) takeRecord(old *Machine, address string) *Error {
 	labels, options := maps.Clone(old.Labels), maps.Clone(old.DHCP)
 	maps.DeleteFunc(labels, func(key, _ string) bool { return slices.Contains(hardwareLabels, withoutSeparators.Replace(key)) })
 	maps.DeleteFunc(options, func(key, _ string) bool { return strings.Contains(key, "@") }) // for one NIC
+	m.NetBoxLabels = slices.Concat(m.NetBoxLabels, old.NetBoxLabels)                         // an import drops those that the machine lacks
 	return cmp.Or(m.setLabels(labels), m.setDHCP(options))
 }
 

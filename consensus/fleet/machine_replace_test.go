@@ -70,7 +70,7 @@ func TestEveryFieldMovesOrStays(t *testing.T) {
 		},
 		reflect.TypeFor[Machine](): {
 			moves:   "Name",
-			adapted: "Record Card ServedOn Addresses Left RegionID KeptSpec Inherited Replaced",
+			adapted: "Record Card ServedOn Addresses Left RegionID KeptSpec Inherited Replaced NetBoxLabels",
 			stays: `ID IDs BMC BMCUser Power KeptBMCs BMCAccount BMCJob StartTimes Inventory InventoryHash InventoryRevision Sampled
 				Classification Readings Checked CheckAsked FailedDisks RAID Accepted History MissingDisks UnheardCables Membership
 				HoldersData AllocationIndex Assigned BootID SessionHash AgentMAC AgentIP AgentVersion FormerSessions AgentDone Learned

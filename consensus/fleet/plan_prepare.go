@@ -45,6 +45,14 @@ func disksMayHoldOS(m *Machine) bool {
 	return planner.MayHoldOS(view)
 }
 
+// DefaultAddress6 is planner.DefaultAddress6. The plan may be nil.
+func (m *Machine) DefaultAddress6(p *wire.Plan) string {
+	if p == nil || !m.NetbootedOverIPv6() {
+		return ""
+	}
+	return planner.DefaultAddress6(p, m.ForPlanner())
+}
+
 // isKnownBlank is for boot decisions too.
 func isKnownBlank(m *Machine) bool { return planner.IsKnownBlank(m.ForPlanner()) }
 

@@ -48,6 +48,9 @@ type Power struct {
 	// StartedFor is the PowerRequest.For of the request that last powered it on. It is empty below LevelVerified.
 	StartedFor string `json:"started_for,omitempty"`
 
+	// StoppedAt is when LPMOS was last shutting it down or forcing it off. It is zero below LevelEvidence.
+	StoppedAt time.Time `json:"stopped_at,omitzero"`
+
 	// Route says from where the BMC has answered. It is nil below LevelHosts.
 	Route *BMCRoute `json:"route,omitempty"`
 

@@ -150,8 +150,8 @@ func (b PutBMC) describe(m *Machine) audit.Fact {
 	return audit.Fact{Kind: "bmc.set", Args: audit.Args{"fields": set}}
 }
 
-// followBMC follows a change of the record. Nothing that was meant for one address goes to another, but it is
-// kept in case that address is set again. restoreUser is false if the change specifies a user.
+// followBMC follows a change of the record. No request or login for one address goes to another, but the login is
+// kept in case that address is set again. Only an unfinished shutdown stays owed, since it is the machine's. restoreUser is false if the change specifies a user.
 func (s *State) followBMC(m, old *Machine, restoreUser bool) {
 	p := &m.Power
 	if m.BMC != old.BMC || m.BMCUser != old.BMCUser {

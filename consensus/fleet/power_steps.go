@@ -32,6 +32,10 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 		p.Versions = *b.Versions
 	}
 	p.CheckedAt = c.At
+	isStopStep := b.Step == PowerShutDown || b.Step == PowerCut
+	if s.level >= LevelEvidence && !isPoll && (isStopStep || r.isStopping()) {
+		p.StoppedAt = c.At
+	}
 	s.setRoute(m, b.Route)
 	if m.IsOff() && m.RunsAgent() {
 		m.AgentDone = true

@@ -146,6 +146,7 @@ type Facts struct {
 	Action     pxe.Action
 	SecureBoot bool
 	ReportedAt time.Time
+	StoppedAt  time.Time // by LPMOS
 	Loader     UEFILoader
 	Learned    Learned
 	Keeps2019  bool

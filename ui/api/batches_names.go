@@ -40,9 +40,14 @@ func bootCableName(m *fleet.Machine, key string) (string, error) {
 			return strings.Join(words, "-"), nil
 		}
 	}
-	return "", types.NewProblem(http.StatusConflict, fmt.Sprintf("the boot NIC of machine %s has not reported its %s, which the name pattern uses; "+
-		"enable LLDP on the switch and let the agent run for 30 seconds, or set the label %q", m.Name, key, key))
+	return "", noCableError{types.NewProblem(http.StatusConflict, fmt.Sprintf("the boot NIC of machine %s has not reported its %s, which the name pattern uses; "+
+		"enable LLDP on the switch and let the agent run for 30 seconds, or set the label %q", m.Name, key, key))}
 }
+
+// noCableError may end when the machine's agent has run for a while.
+type noCableError struct{ error }
+
+func (e noCableError) Unwrap() error { return e.error }
 
 func withoutDomain(name string) string {
 	if fleet.LooksLikeAddress(name) {

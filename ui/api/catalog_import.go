@@ -84,7 +84,7 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 }
 
 func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build string, order types.ImageOrder, report *importReport) (*types.Image, error) {
-	got, origin, url, err := s.cfg.Catalog.Import(ctx, entry.Name, build, ImportOptions{Progress: report.progress})
+	got, origin, url, err := s.cfg.Catalog.Import(ctx, entry.Name, build, ImportOptions{Progress: report.progress, OnRetry: report.retry})
 	if err != nil {
 		return nil, notImported(order.Name, err)
 	}

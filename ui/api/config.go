@@ -78,6 +78,8 @@ type ImportOptions struct {
 	MaxBytes uint64
 	// Progress, if set, is called as data arrives; total is 0 if unknown.
 	Progress func(read, total uint64)
+	// OnRetry, if set, has a download's first request repeated after a failure that may pass, and is told why.
+	OnRetry func(notice string)
 }
 
 // ImportedImage is what an import made.

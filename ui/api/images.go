@@ -129,7 +129,7 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Ima
 	// writer without deadlines returns an error that does not matter.
 	_ = rc.SetWriteDeadline(time.Time{})
 	report := s.importReport(order.Name)
-	opts := ImportOptions{SHA256: order.SHA256, SHA512: order.SHA512, Sums: order.Sums, Progress: report.progress}
+	opts := ImportOptions{SHA256: order.SHA256, SHA512: order.SHA512, Sums: order.Sums, Progress: report.progress, OnRetry: report.retry}
 	var got ImportedImage
 	source := "upload"
 	if upload != nil {

@@ -25,8 +25,18 @@ func (r *importReport) progress(read, total uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.p.BytesRead, r.p.BytesTotal = read, total
+	r.p.Notice = ""
 	if now := r.now(); r.send != nil && now.Sub(r.last) >= 250*time.Millisecond {
 		r.last = now
+		r.send(r.p)
+	}
+}
+
+func (r *importReport) retry(notice string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.p.Notice = notice
+	if r.send != nil {
 		r.send(r.p)
 	}
 }

@@ -132,11 +132,15 @@ func handovers(edits []fleet.MachineEdit, results []fleet.EditResult) []bool {
 	givers := map[string]bool{}
 	for _, e := range edits {
 		givers[e.NameFrom], givers[e.AddressFrom] = true, true
+		for _, id := range e.OthersFrom {
+			givers[id] = true
+		}
 	}
 	marks := make([]bool, len(edits))
 	for i, e := range edits {
 		before := results[i].Before
-		marks[i] = e.NameFrom != "" || e.AddressFrom != "" || before != nil && givers[before.ID]
+		takes := e.NameFrom != "" || e.AddressFrom != "" || len(e.OthersFrom) > 0
+		marks[i] = takes || (before != nil && givers[before.ID])
 	}
 	return marks
 }
@@ -148,8 +152,10 @@ func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []f
 	var state *fleet.State
 	object := func(e fleet.MachineEdit, r fleet.EditResult) *fleet.Error {
 		var leaving []string
-		if e.AddressFrom != "" {
-			leaving = state.Machine(e.AddressFrom).IDs.MACs
+		for _, giver := range append([]string{e.AddressFrom}, e.OthersFrom...) {
+			if giver != "" {
+				leaving = append(leaving, state.Machine(giver).IDs.MACs...)
+			}
 		}
 		return cmp.Or(s.objectToAddress(r, leaving), s.objectToDHCP(ctx, e, r))
 	}
@@ -180,7 +186,7 @@ func (s *Server) objectToAddress(r fleet.EditResult, leaving []string) *fleet.Er
 			continue
 		}
 		nic := &fleet.Machine{IDs: fleet.IDs{MACs: m.BondOf(mac)}} // the reservations of its other NICs are no conflict
-		if why := s.objection(parsed(after[mac]), nic, m.IDs.MACs); why != "" {
+		if why := s.objection(parsed(after[mac]), nic, slices.Concat(m.IDs.MACs, leaving)); why != "" {
 			return &fleet.Error{Code: fleet.Conflict, Field: "other_addresses", Message: after[mac] + " " + why}
 		}
 	}

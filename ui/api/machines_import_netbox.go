@@ -3,29 +3,52 @@ package api
 import (
 	"maps"
 	"strings"
+	"sync"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
 // NetBox exports a device's serial number and primary addresses in one list, and its MACs in another. These functions
 // give the same machine whichever list is imported first.
 
-// machineNamed returns the only machine with a name, or nil.
-func (s *Server) machineNamed(name string) (m *fleet.Machine) {
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if found := st.MachinesByName(name); len(found) == 1 {
-			m = found[0]
-		}
-	})
-	return m
+// netBoxNames finds machines by hostlist's NetBoxName, during one import.
+type netBoxNames struct {
+	*Server
+	unnamed func() map[string][]*fleet.Machine
 }
 
-func (s *Server) hostNamed(name string) hostlist.Host {
-	m := s.machineNamed(name)
+func (s *Server) newNetBoxNames() netBoxNames {
+	return netBoxNames{s, sync.OnceValue(func() map[string][]*fleet.Machine {
+		unnamed := map[string][]*fleet.Machine{}
+		s.cfg.Cluster.View(func(st *fleet.State) {
+			for _, m := range st.Machines() {
+				if name := (hostlist.Host{Labels: m.Labels}).NetBoxName(); name != "" {
+					unnamed[name] = append(unnamed[name], m)
+				}
+			}
+		})
+		return unnamed
+	})}
+}
+
+// machine returns the only machine with a name, or nil.
+func (s netBoxNames) machine(name string) *fleet.Machine {
+	var found []*fleet.Machine
+	if strings.HasPrefix(name, "(") {
+		found = s.unnamed()[name]
+	} else {
+		s.cfg.Cluster.View(func(st *fleet.State) { found = st.MachinesByName(name) })
+	}
+	if len(found) != 1 {
+		return nil
+	}
+	return found[0]
+}
+
+func (s netBoxNames) host(name string) hostlist.Host {
+	m := s.machine(name)
 	if m == nil {
 		return hostlist.Host{}
 	}
@@ -39,21 +62,21 @@ func (s *Server) bmcHostOf(m *fleet.Machine) string {
 	return s.cfg.BMCs.HostOf(m.BMC)
 }
 
-// completeNetBoxRows adds to NetBox's rows what their machines have from an earlier import.
-func (s *Server) completeNetBoxRows(rows []hostlist.Row) {
+// completeRows adds to NetBox's rows what their machines have from an earlier import.
+func (s netBoxNames) completeRows(rows []hostlist.Row) {
 	namesakes := map[string]int{}
 	for _, row := range rows {
-		namesakes[strings.ToLower(row.Name)]++
+		namesakes[strings.ToLower(row.NetBoxName())]++
 	}
 	for i, row := range rows {
 		if row.IsFromNetBox() && row.Problem == "" {
-			s.completeNetBoxRow(&rows[i], namesakes[strings.ToLower(row.Name)] > 1)
+			s.completeRow(&rows[i], namesakes[strings.ToLower(row.NetBoxName())] > 1)
 		}
 	}
 }
 
-func (s *Server) completeNetBoxRow(row *hostlist.Row, hasNamesake bool) {
-	named := s.machineNamed(row.Name)
+func (s netBoxNames) completeRow(row *hostlist.Row, hasNamesake bool) {
+	named := s.machine(row.NetBoxName())
 	// In NetBox, a name is unique only within a site and tenant.
 	isAmbiguous := hasNamesake || (named != nil && isOtherDevice(named, *row))
 	if isAmbiguous && len(row.MACs) == 0 && (row.Serial == "" || quirks.Placeholder(row.Serial)) {
@@ -114,17 +137,12 @@ func moveToPrimaryNIC(row *hostlist.Row, m *fleet.Machine) {
 	}
 }
 
-// adoptionAdvice points to --adopt if the import adds production servers without protecting them.
-func adoptionAdvice(rows []hostlist.Row, outcomes []types.HostRow) []string {
-	active := 0
-	for i, o := range outcomes {
-		if o.Result == "added" && rows[i].IsActiveInNetBox() && !o.Edit.After.Protected {
-			active++
+// whyNotProtected says why an active device cannot be added now, or is empty.
+func (s *Server) whyNotProtected() (problem string) {
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if err := st.CheckLevel(fleet.LevelEvidence, "add a device that is active in NetBox without --adopt"); err != nil {
+			problem = err.Error()
 		}
-	}
-	if active == 0 {
-		return nil
-	}
-	return []string{"NetBox lists " + plain.Count(active, "new machine") + " as active; " +
-		"to protect running servers from installs, import the active devices with --adopt"}
+	})
+	return problem
 }

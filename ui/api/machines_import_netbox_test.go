@@ -88,9 +88,9 @@ func describeImported(m *fleet.Machine) string {
 
 func TestNetBoxSourcesAgreeInAnyOrder(t *testing.T) {
 	t.Parallel()
-	const want = "S1 [M1 M2] 10.20.0.5/24 on M2 2001:db8::5/64 10.9.0.5 M1:10.30.0.5 " +
+	const want = "S1 [M1 M2 Me] 10.20.0.5/24 on M2 2001:db8::5/64 10.9.0.5 M1:10.30.0.5 Me:10.8.0.5 " +
 		"map[asset-tag:A-1 big-mem:true env:prod rack:R7 role:Server site:Hall 2 status:active unit:7] disk"
-	for _, version := range []string{"4.0", "4.6"} {
+	for _, version := range []string{"4.0", "4.6", "4.7"} {
 		mock := &netboxmock.Server{Version: version, Devices: []netboxmock.Device{awkwardDevice}}
 		lists := mock.Exports()
 		lists["api"] = listOfNetBox(t, mock)
@@ -107,6 +107,7 @@ func TestNetBoxSourcesAgreeInAnyOrder(t *testing.T) {
 			if got := describeImported(namedMachine(node, "db-1")); got != want {
 				t.Errorf("%s, %s:\ngot  %s\nwant %s", version, order, got, want)
 			}
+			importList(t, s, "", lists["api"]) // which notes its labels
 			for name, list := range lists {
 				before := logIndex(node)
 				if out := importList(t, s, "?skip_unchanged=true", list); out.Unchanged != 1 || logIndex(node) != before+1 {
@@ -141,7 +142,7 @@ func TestNetBoxBondsAndVLANs(t *testing.T) {
 	}
 }
 
-func TestNetBoxStatusSetsTheBootOfNewMachinesOnly(t *testing.T) {
+func TestNetBoxStatusCountsForNewMachinesOnly(t *testing.T) {
 	t.Parallel()
 	statuses := []string{"planned", "staged", "inventory", "active", "offline", "failed", "decommissioning", "custom"}
 	mock := &netboxmock.Server{Devices: netboxmock.Servers(len(statuses))}
@@ -151,10 +152,7 @@ func TestNetBoxStatusSetsTheBootOfNewMachinesOnly(t *testing.T) {
 	lists := mock.Exports()
 	for _, first := range []string{listOfNetBox(t, mock), lists["devices.csv"], lists["devices.json"]} {
 		node, s := newEmptyServer(t)
-		out := importList(t, s, "", first)
-		if !strings.Contains(strings.Join(out.Warnings, " "), "--adopt") {
-			t.Errorf("got the warnings %q, want advice to adopt", out.Warnings)
-		}
+		importList(t, s, "", first)
 		// Later, the statuses are the other way round.
 		later := &netboxmock.Server{Devices: slices.Clone(mock.Devices)}
 		for i := range later.Devices {
@@ -164,9 +162,15 @@ func TestNetBoxStatusSetsTheBootOfNewMachinesOnly(t *testing.T) {
 			t.Errorf("got %+v, want every status to change", out.Rows)
 		}
 		for i, d := range mock.Devices {
-			if got := namedMachine(node, d.Name).BootsBy; (got == "disk") != (i >= 3) {
-				t.Errorf("a device that was %s has boots_by %q", d.Status, got)
+			m := namedMachine(node, d.Name)
+			if (m.BootsBy == "disk") != (i >= 3) || m.Protected != (d.Status == "active") {
+				t.Errorf("a device that was %s has boots_by %q, and protection %v", d.Status, m.BootsBy, m.Protected)
 			}
+		}
+		answer(t, s, "POST", "/api/v1/machines/web-00003/unprotect", "", http.StatusOK)
+		importList(t, s, "", first)
+		if namedMachine(node, "web-00003").Protected {
+			t.Error("an import protected a machine again")
 		}
 	}
 }
@@ -213,13 +217,14 @@ func TestNetBoxNamesakesAreNotJoinedByName(t *testing.T) {
 func TestNetBoxDeviceWithAMovedNICBootsFromDisk(t *testing.T) {
 	t.Parallel()
 	devices := netboxmock.Servers(2)
+	devices[0].Status = "offline"
 	node, s := newEmptyServer(t)
 	importList(t, s, "", listOfNetBox(t, &netboxmock.Server{Devices: devices[:1]}))
 	devices[1].Interfaces[1].MAC = devices[0].Interfaces[3].MAC
 	devices[0].Interfaces[3].MAC = "52:54:00:00:99:01"
 	out := importList(t, s, "?rename=true", listOfNetBox(t, &netboxmock.Server{Devices: devices}))
-	if got := namedMachine(node, "web-00001").BootsBy; got != "disk" {
-		t.Errorf("got boots_by %q, want disk: %+v", got, out.Rows)
+	if m := namedMachine(node, "web-00001"); m.BootsBy != "disk" || !m.Protected {
+		t.Errorf("got boots_by %q and protection %v, want disk and true: %+v", m.BootsBy, m.Protected, out.Rows)
 	}
 }
 
@@ -322,7 +327,9 @@ func TestOnlyNetBoxNeedsConfirmationToReplaceADHCPAddress(t *testing.T) {
 	importList(t, s, "?adopt=true", "name,mac\ndb-1,"+mac)
 	netBox := listOfNetBox(t, &netboxmock.Server{Devices: []netboxmock.Device{{ID: 1, Name: "db-1", Status: "active", Role: "Server",
 		PrimaryIP4: "10.20.0.5/24", Interfaces: []netboxmock.Interface{{Name: "eno2", MAC: mac, Addresses: []string{"10.20.0.5/24"}}}}}})
-	answer(t, s, "POST", "/api/v1/machines/import", netBox, http.StatusConflict)
+	if out := importList(t, s, "", netBox); out.Refused != 1 || len(out.Rows[0].Cautions) != 1 {
+		t.Errorf("got %+v, want the device to be left out", out.Rows)
+	}
 	if out := importList(t, s, "", "mac,ip\n"+mac+",10.20.0.5/24"); out.Changed != 1 {
 		t.Errorf("got %+v, want a change", out.Rows)
 	}

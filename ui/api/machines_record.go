@@ -102,7 +102,7 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 // editOf normalises a record for the rules.
 func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.MachineEdit, error) {
 	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
-		DNS: r.DNS, Adopt: r.Adopt, Labels: map[string]string{}}
+		DNS: r.DNS, Adopt: r.Adopt, ProtectIfNew: r.ProtectIfNew, NetBoxLabels: r.NetBoxLabels, Labels: map[string]string{}}
 	for _, f := range fleet.RecordFields {
 		given := f.Given(&r)
 		if err := s.checkRecordField(ctx, f, given); err != nil {

@@ -25,6 +25,7 @@ func (s *Server) reviewRow(d *batchDraft, row *draftRow) (v types.ReviewRow) {
 	d.read(func(st *fleet.State) {
 		v = row.describe(st, start, s.cfg.Now())
 		v.RepairFields = row.repairFields(st)
+		v.Awaited = row.awaited(st, s.cfg.Now())
 	})
 	return v
 }

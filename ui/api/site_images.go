@@ -157,7 +157,7 @@ func (p *sitePlan) pretendImage(want site.Image, order types.ImageOrder) {
 }
 
 // isPretended reports whether nothing is known yet about an image's contents.
-func (p *sitePlan) isPretended(name string) bool {
+func (p rehearsal) isPretended(name string) bool {
 	img := p.trial.state.Image(name)
 	return img != nil && img.SizeBytes == 1
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -110,7 +109,8 @@ func (p *sitePlan) putMachines() {
 		if was == is {
 			continue
 		}
-		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is, expected)...)
+		risks := p.machineRisks(was, is, expected, false)
+		noteCautionedChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), risks)
 	}
 }
 
@@ -177,7 +177,7 @@ func (p *sitePlan) protect(row int, id string, protected bool) {
 func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
 	old := cmp.Or(known, fleet.NoMachine)
 	has := siteMachine(old)
-	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, DNS: &want.DNS,
+	record := types.MachineRecord{Name: listedName(want.Name, old), MACs: want.MACs, Serial: want.Serial, DNS: &want.DNS,
 		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
 	for _, f := range fleet.RecordFields {
 		if !f.OfBMC { // see machineBMC
@@ -188,9 +188,6 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 		want.OtherAddresses = ownFurtherAddresses(old)
 	}
 	record.OtherAddresses = replacing(ownFurtherAddresses(old), want.OtherAddresses)
-	if want.Name == old.OwnName() { // its holder may have given it another
-		record.Name = old.Name
-	}
 	if want.Address == "" && has.Address == "" { // it may have one from a node's configuration
 		record.Address = nil
 	}
@@ -268,32 +265,6 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	return &password
 }
 
-// machineCautions says what a machine's new record means for the presets, expectations and tasks around it.
-func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations) (all []string) {
-	switch old {
-	case m:
-		return nil
-	case nil:
-		old = fleet.NoMachine
-	default:
-		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
-	}
-	if old.HasGivenName() && old.OwnName() != m.OwnName() {
-		all = append(all, "renames machine "+old.OwnName()+", which has the same MAC address or serial number")
-	}
-	if keys := adminsOptions(changedOptions(old, m)); keys != "" {
-		all = append(all, "changes DHCP options that can control what the machine boots: "+keys)
-	}
-	if old.TaskID == "" {
-		return all
-	}
-	was, is := p.before.Task(old.TaskID), p.trial.state.Task(old.TaskID)
-	if was != nil && is != nil && was.Open() && was.Status != is.Status {
-		all = append(all, fmt.Sprintf("task %s changes from %s to %s", was.ID, was.Status, is.Status))
-	}
-	return all
-}
-
 func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	listed := map[*fleet.Machine]bool{}
 	for _, m := range known {
@@ -308,6 +279,7 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
 		r := removal{inUse: p.useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
+		r.cautions = append(r.cautions, bmcRisks(m, fleet.NoMachine)...)
 		if addresses := addressesOf(siteMachine(m)); addresses != "" {
 			r.cautions = append(r.cautions, "deletes the machine's reserved IP addresses: "+addresses)
 		}

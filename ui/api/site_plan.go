@@ -18,16 +18,14 @@ import (
 
 // sitePlan works out what applying a site does, by doing it on trial.
 type sitePlan struct {
-	ctx    context.Context
-	want   *site.Site
-	prune  bool
-	before *fleet.State
+	ctx   context.Context
+	want  *site.Site
+	prune bool
 
 	dryRun, partial bool
 
-	server *Server // on trial
-	trial  *trial
-	needs  map[string]auth.Need // by route
+	rehearsal
+	needs map[string]auth.Need // by route
 
 	networkNodes *networkNodes // nil until a network changes
 
@@ -55,10 +53,8 @@ var (
 )
 
 func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, in *applySiteIn) *sitePlan {
-	p := &sitePlan{ctx: ctx, before: before, want: want, prune: in.Prune, dryRun: in.DryRun, partial: in.Partial,
+	return &sitePlan{ctx: ctx, rehearsal: s.rehearse(before), want: want, prune: in.Prune, dryRun: in.DryRun, partial: in.Partial,
 		needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
-	p.server, p.trial = s.onTrial(p.before)
-	return p
 }
 
 // make tries each kind after those that it can name. Webhooks come late, so that a new one is not sent
@@ -196,13 +192,20 @@ func (p *sitePlan) note(format string, args ...any) {
 // noteChange reports how an object has changed, if it has. was is nil for a new one. The cautions are those
 // that the object alone does not tell.
 func noteChange[T site.Object[T]](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
+	if was != nil {
+		cautions = append(site.Weakenings(was, is), cautions...)
+	}
+	noteCautionedChange(p, kind, path, name, was, is, cautions)
+}
+
+// noteCautionedChange is noteChange with the whole list of cautions.
+func noteCautionedChange[T site.Object[T]](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions []string) {
 	change := types.SiteChange{Kind: kind.name, Name: name, Action: shared.SiteAdd, Cautions: cautions}
 	if was != nil {
 		change.Action, change.Fields = shared.SiteEdit, site.Compare(was, is)
 		if len(change.Fields) == 0 {
 			return
 		}
-		change.Cautions = append(site.Weakenings(was, is), cautions...)
 	}
 	p.add(change, path, kind.putRoute)
 }

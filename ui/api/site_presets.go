@@ -47,7 +47,7 @@ func (p *sitePlan) putPresets() {
 
 // losesEncryption is the weakening that depends on the images, which site.Weakenings does not see. was may be nil.
 // An image that is replaced under its name has a caution of its own.
-func (p *sitePlan) losesEncryption(was, is *site.Preset) []string {
+func (p rehearsal) losesEncryption(was, is *site.Preset) []string {
 	switch {
 	case was == nil || was.Image == is.Image || !encrypts(p.before, was.Image) || encrypts(p.trial.state, is.Image):
 		return nil
@@ -105,7 +105,7 @@ func (p *sitePlan) prunePresets() {
 }
 
 // changesPreset says how the settings that a machine's new record leads to are weaker than its former ones.
-func (p *sitePlan) changesPreset(old, m *fleet.Machine) (cautions []string) {
+func (p rehearsal) changesPreset(old, m *fleet.Machine) (cautions []string) {
 	if old.Preset == m.Preset || old.Preset == "" && old.Installed == nil {
 		return nil
 	}

@@ -34,6 +34,18 @@ func (s *Server) onTrial(st *fleet.State) (*Server, *trial) {
 	return &Server{cfg: cfg, log: s.log, started: s.started, mux: s.mux, auth: s.auth}, t
 }
 
+// rehearsal is a change that is tried on a copy of the state, to see what it would do.
+type rehearsal struct {
+	before *fleet.State
+	server *Server // on trial
+	trial  *trial
+}
+
+func (s *Server) rehearse(before *fleet.State) rehearsal {
+	server, trial := s.onTrial(before)
+	return rehearsal{before, server, trial}
+}
+
 func (t *trial) View(f func(*fleet.State)) { f(t.state) }
 
 func (t *trial) Propose(ctx context.Context, body fleet.Body) (any, error) {

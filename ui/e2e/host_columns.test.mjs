@@ -51,7 +51,7 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
 
   await node.api('machines/web-07', { address: '10.0.0.7' }, 'PUT');
   await page.setInputFiles('#file', { name: 'new.csv', mimeType: 'text/csv', buffer: Buffer.from('name,ip\nweb-07,10.0.0.8\n') });
-  await sees('dialog', 'This list replaces IP addresses of 1 existing machine');
+  await sees('dialog', 'replaces or removes the IP address');
   await sees('[data-confirm=import]', 'Import 1 machine, renumbering 1');
   assert.ok(await page.$eval('[data-confirm=import]', (el) => !el.matches(':focus')));
   await page.click('[data-confirm=import]');

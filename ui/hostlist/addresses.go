@@ -65,12 +65,13 @@ func (r *reader) setIPv6(row *Row, field string, c cell, value string) {
 
 // setPairs reads dhcp_options or other_addresses: one entry of a mapping, or a cell in the notation of labels.
 func setPairs(row *Row, col column, value string) error {
-	var pairs Host
+	var pairs Row
 	if col.label != "" {
 		pairs.label(col.label, value)
-	} else if pairs.parseLabels(value) != nil {
+	} else if pairs.addLabels(value) != nil {
 		return errors.New("invalid value; use the format KEY=VALUE,KEY=VALUE")
 	}
+	row.Warnings = append(row.Warnings, pairs.Warnings...)
 	for key, v := range pairs.Labels {
 		if col.field == "dhcp_options" {
 			row.DHCP = withEntry(row.DHCP, key, v)

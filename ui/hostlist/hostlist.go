@@ -80,7 +80,11 @@ type Row struct {
 	// Reservations are only in the files of DHCP servers. There is one for each block or line of the host.
 	Reservations []Reservation
 
+	// Unusable are the IP addresses that NetBox's API lists for the device, but that are not its own.
+	Unusable []string
+
 	nic         rowNIC
+	isFromAPI   bool // of NetBox
 	netBox      netBoxKind
 	isBlockName bool // Name only labels a block of dhcpd.conf, and the host's other blocks have other labels
 	columns     map[string]string
@@ -90,6 +94,13 @@ type Row struct {
 
 // ColumnOf returns the list's own name for a field, which is given by its name in JSON.
 func (r Row) ColumnOf(field string) string { return r.columns[field] }
+
+func (r *Row) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if len(r.Warnings) < maxWarnings && !slices.Contains(r.Warnings, text) {
+		r.Warnings = append(r.Warnings, text)
+	}
+}
 
 // List is the content of a file.
 type List struct {
@@ -145,7 +156,7 @@ type Options struct {
 	Columns []string
 	// MachineOf returns the ID of the known machine with a MAC, or "". Rows of two machines are never joined.
 	MachineOf func(mac string) string
-	// HostNamed returns the Address with its MAC, the Address6 and the BMC host of the known machine with a name.
+	// HostNamed returns the Address with its MAC, the Address6 and the BMC host of the known machine with a NetBoxName.
 	// NetBox's lists of interfaces do not say which of a device's addresses these are.
 	HostNamed func(name string) Host
 

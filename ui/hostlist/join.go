@@ -86,11 +86,14 @@ func (h *hostRows) accepts(row Row, isNextRow bool) bool {
 }
 
 func joined(rows []Row) Row {
+	if rows[0].IsFromNetBox() && rows[0].netBox != netBoxDevice {
+		chooseBMC(rows)
+	}
 	if len(rows) == 1 {
 		return rows[0]
 	}
 	for i := range rows {
-		if bmcCard.MatchString(rows[i].nic.name) {
+		if !rows[i].IsFromNetBox() && bmcCard.MatchString(rows[i].nic.name) {
 			rows[i].readAsBMC()
 		}
 	}
@@ -100,6 +103,7 @@ func joined(rows []Row) Row {
 	for _, row := range rows[1:] {
 		lines = append(lines, row.Line)
 		host.fillFrom(row)
+		host.Warnings = unique(host.Warnings, row.Warnings)
 	}
 	primary := primaryAddresses(rows)
 	host.Address6 = cmp.Or(primary.Address6, host.Address6)

@@ -19,22 +19,31 @@ const (
 	netBoxMAC       netBoxKind = "MAC addresses"
 )
 
-// netBoxStatusKey marks the entries that NetBoxList writes.
-const netBoxStatusKey = "netbox_status"
+// These keys are only in the entries that NetBoxList writes.
+const (
+	netBoxStatusKey   = "netbox_status"
+	netBoxUnusableKey = "netbox_unusable"
+)
+
+// UnnamedDeviceLabel joins the exports of a device without a name. It has the device's asset tag, or else its ID, which
+// is all that the list of interfaces says about such a device.
+const UnnamedDeviceLabel = "netbox-device"
 
 // netBoxColumns holds the list's names for the columns that need NetBox's rules.
 type netBoxColumns struct {
 	kind                              netBoxKind
 	rack, device, deviceID            string
 	nicType, enabled, primaryMAC, ips string
-	parent, bridge                    string
+	parent, bridge, deviceText        string
+	status, unusable                  string // of the API's entries
 }
 
 // netBoxNIC is what NetBox says about an interface, besides its name and LAG.
 type netBoxNIC struct {
-	device    string // tells devices of the same name apart
-	isVirtual bool
-	primary   deviceAddresses // those that this interface holds
+	device  string          // tells devices of the same name apart
+	primary deviceAddresses // those that this interface holds
+
+	isVirtual, isManagement, isDisabled bool
 }
 
 // deviceAddresses are a device's primary and out-of-band addresses.
@@ -45,6 +54,17 @@ type deviceAddresses struct {
 
 // IsFromNetBox reports whether the row is a NetBox device, or the interfaces of one.
 func (r Row) IsFromNetBox() bool { return r.netBox != "" }
+
+// IsFromNetBoxAPI reports whether the row has all that NetBox knows about a device, which no export does.
+func (r Row) IsFromNetBoxAPI() bool { return r.isFromAPI }
+
+// NetBoxName is the device's name, or else the value of UnnamedDeviceLabel in parentheses, which no hostname has.
+func (h Host) NetBoxName() string {
+	if id := h.Labels[UnnamedDeviceLabel]; h.Name == "" && id != "" {
+		return "(" + id + ")"
+	}
+	return h.Name
+}
 
 // IsActiveInNetBox reports whether NetBox says that the device is in production.
 func (r Row) IsActiveInNetBox() bool { return r.IsFromNetBox() && r.Labels["status"] == "active" }
@@ -67,7 +87,7 @@ func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string
 	c := netBoxColumns{device: find("devicename", "device")}
 	meanings := map[string]column{}
 	switch {
-	case has("name", "mgmtonly", "devicename"), has("name", "managementonly", "device"):
+	case has("name", "mgmtonly", "devicename"), has("name", "mgmtonly", "devicedisplay"), has("name", "managementonly", "device"):
 		c.kind = netBoxInterface
 		c.deviceID = find("deviceid")
 		c.nicType = find("typevalue", "type")
@@ -76,9 +96,13 @@ func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string
 		c.ips = find("ipaddresses")
 		c.parent = find("parentname")
 		c.bridge = find("bridgename")
+		c.deviceText = find("devicedisplay")
+		for _, label := range []string{"status", "site", "location"} {
+			meanings[find("device"+label)] = column{field: "label", label: label}
+		}
 		meanings[find("macaddressesmacaddress")] = knownColumns["macaddresses"]
 		// These describe the interface. A nested key without a meaning would not reach applyNetBoxRules.
-		for _, name := range []string{find("tags"), find("typevalue"), c.deviceID, c.parent, c.bridge} {
+		for _, name := range []string{find("tags"), find("typevalue"), c.deviceID, c.deviceText, c.parent, c.bridge} {
 			meanings[name] = column{isMapped: true}
 		}
 	case has("macaddress", "parent", "interface"):
@@ -90,6 +114,21 @@ func (r *reader) findNetBoxColumns(find func(names ...string) string) map[string
 		has("status", "rackface", "oobip"), has("status", "tenant", "site", "manufacturer"): // All Data, and the default view
 		c.kind = netBoxDevice
 		c.rack = find("rack")
+		c.deviceID = find("id")
+		c.status = find(plainName(netBoxStatusKey))
+		c.unusable = find(plainName(netBoxUnusableKey))
+		meanings[c.unusable] = column{isMapped: true}
+		// Since NetBox 4.7, a device's JSON says if one of its addresses is the outside of a NAT.
+		for key, field := range map[string]string{"primaryip4": "address", "primaryip6": "address6", "oobip": "bmc"} {
+			if inside := find(key + "natinsideaddress"); inside != "" {
+				meanings[inside] = column{field: field}
+				meanings[find(key+"address")] = column{isMapped: true}
+			}
+		}
+		if inside := find("primaryipnatinsideaddress"); inside != "" { // it repeats one of those
+			meanings[inside] = column{isMapped: true}
+			meanings[find("primaryipaddress")] = column{isMapped: true}
+		}
 		meanings[find("statusvalue", "status", plainName(netBoxStatusKey))] = column{field: "label", label: "status"}
 	}
 	// A column has one meaning in a file, and "name" would need two.
@@ -122,9 +161,17 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	}
 	c := r.netBox
 	row.netBox = c.kind
+	if status := row.Labels["status"]; status != "" {
+		row.Labels["status"] = strings.ToLower(status)
+	}
 	if c.kind == netBoxDevice {
-		if status := row.Labels["status"]; status != "" {
-			row.Labels["status"] = strings.ToLower(status)
+		row.isFromAPI = c.status != ""
+		row.Unusable = splitList(value(c.unusable))
+		if row.Name == "Unnamed device" {
+			row.Name = ""
+		}
+		if id := cmp.Or(row.Labels["asset-tag"], value(c.deviceID)); row.Name == "" && id != "" && !row.isFromAPI {
+			row.label(UnnamedDeviceLabel, id)
 		}
 		if r.isTable() && same(row.Labels["rack"], value(c.rack)) {
 			row.Labels["rack"], _ = cutSuffix(row.Labels["rack"])
@@ -134,12 +181,13 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	}
 
 	row.nic.device = cmp.Or(value(c.deviceID), value(c.device))
+	if site := row.Labels["site"]; site != "" { // a name is unique only within a site
+		row.nic.device += " at " + site
+	}
 	if r.isTable() {
-		var assetTag string
-		row.Name, assetTag = cutSuffix(row.Name)
-		if assetTag != "" {
-			row.label("asset-tag", assetTag)
-		}
+		row.readDeviceText(row.Name)
+	} else if row.Name == "" {
+		row.readDeviceText(value(c.deviceText))
 	}
 	if c.kind == netBoxMAC {
 		row.nic.name += " " + strings.Join(row.MACs, " ") // several MACs of one interface are not a bond
@@ -155,10 +203,68 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	if err == nil && slices.Contains(row.MACs, primaryMAC) {
 		row.MACs = []string{primaryMAC}
 	}
-	if isNo(value(c.enabled)) {
+	row.nic.isDisabled = isNo(value(c.enabled))
+	if row.nic.isDisabled {
 		row.MACs, row.Address, row.Address6 = nil, "", ""
 	} else if r.hostNamed != nil && r.meaning(c.ips).field == "address" {
-		row.preferAddresses(r.hostNamed(row.Name), splitList(value(c.ips)))
+		row.preferAddresses(r.hostNamed(row.NetBoxName()), splitList(value(c.ips)))
+	}
+}
+
+// readDeviceText reads "NAME" or "NAME (ASSET TAG)". A device without a name is "MANUFACTURER MODEL (ASSET TAG)", or
+// has its ID there.
+func (r *Row) readDeviceText(text string) {
+	name, suffix := cutSuffix(text)
+	switch {
+	case suffix == "":
+		r.Name = name
+	case strings.Contains(name, " "):
+		r.Name = ""
+		r.label(UnnamedDeviceLabel, strings.TrimSuffix(text[strings.LastIndex(text, " (")+2:], ")")) // models have parentheses too
+	default:
+		r.Name = name
+		r.label("asset-tag", suffix)
+	}
+}
+
+// chooseBMC reads one of a device's interfaces as that of its BMC. "Management only" alone proves little, because NetBox
+// means any management traffic by it, including that of the OS.
+func chooseBMC(rows []Row) {
+	holdsPrimary := func(r Row) bool { return r.nic.primary.Address != "" || r.nic.primary.Address6 != "" }
+	if at := slices.IndexFunc(rows, func(r Row) bool { return r.nic.primary.BMC != "" }); at >= 0 {
+		port := &rows[at]
+		if holdsPrimary(*port) && !bmcCard.MatchString(port.nic.name) { // the BMC shares it with the OS
+			port.Address, port.Address6 = port.nic.primary.Address, port.nic.primary.Address6
+		} else {
+			port.readAsBMC()
+		}
+		return
+	}
+	var named, management []int
+	for i, r := range rows {
+		isOfOS := r.nic.isVirtual || r.nic.bond != "" || holdsPrimary(r)
+		switch {
+		case r.nic.isDisabled:
+		case bmcCard.MatchString(r.nic.name) && r.Address != "":
+			rows[i].readAsBMC()
+			return
+		case bmcCard.MatchString(r.nic.name):
+			named = append(named, i)
+		case r.nic.isManagement && !isOfOS:
+			management = append(management, i)
+		}
+	}
+	switch {
+	case len(named) > 0:
+		for _, i := range named { // the list of MAC addresses has a row for each of an interface's
+			if rows[i].netBox == netBoxMAC || i == named[0] {
+				rows[i].readAsBMC()
+			}
+		}
+	case len(management) == 1:
+		rows[management[0]].readAsBMC()
+	case len(management) > 1:
+		rows[0].warn("several interfaces are management-only, so none was taken for the BMC's; assign the device's out-of-band IP to one")
 	}
 }
 
@@ -178,7 +284,6 @@ func netBoxTag(name, slug string) string {
 // preferAddresses finds a device's primary and out-of-band addresses among those of an interface. Only the list of
 // devices says which they are.
 func (r *Row) preferAddresses(device Host, addresses []string) {
-	ipOf := func(address string) string { return Host{Address: address}.IP() }
 	for _, address := range addresses {
 		switch ip := ipOf(address); {
 		case same(ip, device.BMC):
@@ -196,7 +301,7 @@ func (r *Row) preferAddresses(device Host, addresses []string) {
 func (r *Row) dropBMCAsAddress() {
 	for _, address := range []*string{&r.Address, &r.Address6} {
 		if same(Host{Address: *address}.IP(), r.BMC) {
-			r.Warnings = append(r.Warnings, "the primary IP address was skipped because it belongs to the BMC")
+			r.warn("the primary IP address was skipped because it belongs to the BMC")
 			*address = ""
 		}
 	}

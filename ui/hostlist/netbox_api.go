@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"net/netip"
 	"strings"
 
@@ -20,9 +19,9 @@ type NetBoxDevice struct {
 	Role, Site, Location, Rack struct{ Name string }
 	Position                   json.Number
 	Tags                       []struct{ Name, Slug string }
-	PrimaryIP4                 struct{ Address string } `json:"primary_ip4"`
-	PrimaryIP6                 struct{ Address string } `json:"primary_ip6"`
-	OutOfBandIP                struct{ Address string } `json:"oob_ip"`
+	PrimaryIP4                 NetBoxAddress `json:"primary_ip4"`
+	PrimaryIP6                 NetBoxAddress `json:"primary_ip6"`
+	OutOfBandIP                NetBoxAddress `json:"oob_ip"`
 }
 
 // NetBoxInterface is an interface as NetBox's API returns it, with the IP addresses that are assigned to it.
@@ -39,7 +38,7 @@ type NetBoxInterface struct {
 		MAC string `json:"mac_address"`
 	} `json:"mac_addresses"`
 
-	Addresses []string `json:"-"`
+	Addresses []NetBoxAddress `json:"-"`
 }
 
 // NetBoxList turns devices from NetBox's API into a host list, because the responses for a large fleet far exceed
@@ -63,9 +62,14 @@ func (l *NetBoxList) Bytes() []byte { return l.text.Bytes() }
 // Add appends a device.
 func (l *NetBoxList) Add(device NetBoxDevice, interfaces []NetBoxInterface) error {
 	host := device.row()
+	addresses := newNetBoxAddresses(interfaces, &host)
+	host.Address = addresses.ofDevice(device.PrimaryIP4)
+	host.Address6 = addresses.ofDevice(device.PrimaryIP6)
+	host.BMC = ipOf(addresses.ofDevice(device.OutOfBandIP))
+	host.dropBMCAsAddress()
 	rows := make([]Row, len(interfaces))
 	for i, nic := range interfaces {
-		rows[i] = nic.row(&host)
+		rows[i] = nic.row(&host, addresses.ofInterface(nic))
 	}
 	if len(rows) > 0 {
 		nics := joined(rows)
@@ -73,46 +77,46 @@ func (l *NetBoxList) Add(device NetBoxDevice, interfaces []NetBoxInterface) erro
 		host.Warnings = append(host.Warnings, nics.Warnings...)
 		host.dropBMCAsAddress()
 	}
-	delete(host.Labels, "status") // from a tag
+	delete(host.Labels, "status") // it has its own key
 	l.Devices = append(l.Devices, NetBoxLine{ID: device.ID, Warnings: host.Warnings})
 	return json.NewEncoder(&l.text).Encode(struct {
 		Host
 		// As single values, these count less toward maxExpanded.
 		MACs   string `json:"macs,omitempty"`
 		Labels string `json:"labels,omitempty"`
-		Status string `json:"netbox_status"`
-	}{host.Host, strings.Join(host.MACs, " "), joinLabels(host.Labels), device.Status.Value})
+
+		Status   string `json:"netbox_status"`
+		Unusable string `json:"netbox_unusable,omitempty"`
+	}{host.Host, strings.Join(host.MACs, " "), joinLabels(host.Labels), device.Status.Value, strings.Join(host.Unusable, " ")})
 }
 
 func (d NetBoxDevice) row() Row {
-	row := Row{Name: d.Name, Serial: d.Serial, Address: d.PrimaryIP4.Address, Address6: d.PrimaryIP6.Address,
-		BMC: Host{Address: d.OutOfBandIP.Address}.IP()}
+	row := Row{Name: d.Name, Serial: d.Serial}
 	labels := map[string]string{"site": d.Site.Name, "location": d.Location.Name, "rack": d.Rack.Name, "role": d.Role.Name,
-		"unit": strings.TrimSuffix(d.Position.String(), ".0"), "asset-tag": d.AssetTag}
+		"unit": strings.TrimSuffix(d.Position.String(), ".0"), "asset-tag": d.AssetTag, "status": d.Status.Value}
 	for key, value := range labels {
 		if trim(value) != "" {
 			row.label(key, trim(value))
 		}
 	}
 	for _, tag := range d.Tags {
-		if err := row.parseLabels(netBoxTag(tag.Name, tag.Slug)); err != nil {
-			row.Warnings = append(row.Warnings, fmt.Sprintf("tag %.60q was skipped: %v", tag.Name, err))
-		}
+		row.addTags(netBoxTag(tag.Name, tag.Slug))
 	}
-	row.dropBMCAsAddress()
 	return row
 }
 
 // row returns the row that an export would have for the interface, and adds its warnings to the device.
-func (nic NetBoxInterface) row(device *Row) Row {
+func (nic NetBoxInterface) row(device *Row, addresses []string) Row {
 	row := Row{netBox: netBoxInterface}
 	row.nic.name = strings.ToLower(nic.Name)
 	row.nic.bond = strings.ToLower(cmp.Or(nic.LAG.Name, nic.Parent.Name, nic.Bridge.Name))
 	row.nic.isVirtual = isVirtualType(nic.Type.Value)
+	row.nic.isManagement = nic.IsManagement
+	row.nic.isDisabled = !nic.Enabled
 	if !nic.Enabled {
 		return row
 	}
-	for _, address := range nic.Addresses {
+	for _, address := range addresses {
 		prefix, _ := netip.ParsePrefix(address) // an invalid address fits neither case
 		switch ip := prefix.Addr(); {
 		case ip.Is4():
@@ -121,11 +125,7 @@ func (nic NetBoxInterface) row(device *Row) Row {
 			row.Address6 = cmp.Or(row.Address6, address)
 		}
 	}
-	row.preferAddresses(device.Host, nic.Addresses)
-	if nic.IsManagement || row.nic.primary.BMC != "" || bmcCard.MatchString(row.nic.name) {
-		row.readAsBMC()
-		return row
-	}
+	row.preferAddresses(device.Host, addresses)
 	macs := []string{nic.PrimaryMAC}
 	if nic.PrimaryMAC == "" {
 		macs = nil
@@ -136,7 +136,7 @@ func (nic NetBoxInterface) row(device *Row) Row {
 	for _, text := range macs {
 		mac, err := wire.ParseMAC(text)
 		if err != nil {
-			device.Warnings = append(device.Warnings, fmt.Sprintf("a MAC of interface %.60q was skipped: %v", nic.Name, err))
+			device.warn("a MAC of interface %.60q was skipped: %v", nic.Name, err)
 			continue
 		}
 		row.MACs = append(row.MACs, mac)

@@ -22,7 +22,20 @@ var netBoxLists = []listCase{
 	{"disabled and virtual interfaces", netBoxNICHeader + "e1,a,False,,False,M1,,10.0.0.5/24,\ne2,a,True,,False,M2,,,\nbr,a,True,Bridge,False,M3,,,",
 		"a [M2]", ""},
 	{"two management interfaces", netBoxNICHeader + "m1,a,True,,True,M1,,10.9.0.5/24,\nm2,a,True,,True,M2,,10.9.0.6/24,\ne,a,True,,False,M3,,,",
-		"a [M3] 10.9.0.5", ""},
+		"a [M1 M2 M3] 10.9.0.5/24", "several interfaces are management-only"},
+	{"a management NIC beside the BMC", netBoxNICHeader + "m1,a,True,,True,M1,,10.5.0.5/24,\nidrac,a,True,,True,M2,,10.9.0.6/24,",
+		"a [M1] 10.5.0.5/24 10.9.0.6", ""},
+	{"namesakes at two sites", "Name,Device,Management Only,MAC Addresses,Device Status,Device Site\ne1,a,False,M1,Active,X\ne2,a,False,M2,Planned,Y",
+		"a [M1] site=X status=active; a [M2] site=Y status=planned", ""},
+	{"interfaces of unnamed devices", netBoxNICHeader + "e1,Dell R650 (2U) (17),True,,False,M1,,,\ne1,Dell R650 (A-1),True,,False,M2,,,",
+		"[M1] netbox-device=17; [M2] netbox-device=A-1", ""},
+	{"an unnamed device", "Name,Status,ID,Serial number,Rack face,OOB IP\nUnnamed device,Active,17,S,,", "[] netbox-device=17 status=active", ""},
+	{"tags with one key", "Name,Status,Serial number,Rack face,OOB IP,Tags\na,Active,S,,,\"team:a,team:b\"", "a [] status=active team=a", `"team:b" was skipped`},
+	{"a tag like a column", "Tags,Name,Status,Serial number,Rack face,OOB IP\nstatus:planned,a,Active,S,,", "a [] status=active", `"status:planned" was skipped`},
+	{"a tag that is no label", "Name,Status,Serial number,Rack face,OOB IP,Tags\na,Active,S,,,\"gpu,=x\"", "a [] gpu=true status=active", `"=x" was skipped`},
+	{"a NAT in JSON", `[{"name": "a", "serial": "S", "status": {"value": "active"},
+		"primary_ip": {"address": "203.0.113.5/32", "nat_inside": {"address": "10.0.0.5/24"}},
+		"primary_ip4": {"address": "203.0.113.5/32", "nat_inside": {"address": "10.0.0.5/24"}}}]`, "a [] 10.0.0.5/24 status=active", ""},
 	{"MAC addresses", "MAC Address,Primary,Parent,Interface\nM1,True,a (T),eno1\nM3,True,a (T),iDRAC\nM2,False,a (T),eno1",
 		"a [M1 M2] asset-tag=T", ""},
 	{"an unassigned MAC", "MAC Address,Primary,Parent,Interface\nM1,False,,",
@@ -55,11 +68,16 @@ func TestNetBoxDevicesAndInterfacesInOneFileAreRefused(t *testing.T) {
 
 // Whatever the API returns, a device is one line and one row.
 func FuzzNetBoxList(f *testing.F) {
-	f.Add(netBoxDeviceJSON, netBoxInterfaceJSON, netBoxInterfaceJSON, "10.1.0.5/24 10.0.0.5/24 2001:db8::5/64")
+	f.Add(netBoxDeviceJSON, netBoxInterfaceJSON, netBoxInterfaceJSON, "10.1.0.5/24 10.0.0.5/24>10.1.0.5/24 2001:db8::5/64")
 	f.Add(netBoxInterfaceJSON, netBoxDeviceJSON, "null", "")
 	f.Fuzz(func(t *testing.T, device, first, second, addresses string) {
 		var d NetBoxDevice
-		interfaces := []NetBoxInterface{{}, {Addresses: strings.Fields(addresses)}}
+		interfaces := []NetBoxInterface{{}, {}}
+		for address := range strings.FieldsSeq(addresses) {
+			a := NetBoxAddress{}
+			a.Address, a.NATInside.Address, _ = strings.Cut(address, ">")
+			interfaces[1].Addresses = append(interfaces[1].Addresses, a)
+		}
 		for text, into := range map[*string]any{&device: &d, &first: &interfaces[0], &second: &interfaces[1]} {
 			if json.Unmarshal([]byte(*text), into) != nil {
 				return

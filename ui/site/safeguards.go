@@ -197,9 +197,6 @@ func (Machine) Safeguards() safeguards[Machine] {
 			return when(is.OutOfService == "", "returns the machine to service: it can be installed and powered on again")
 		},
 		"disk": func(was, _ *Machine) string { return otherDisk(was.Disk) },
-		"bmc": func(was, _ *Machine) string {
-			return when(was.BMC != "", "discards the trusted certificate and identity of the BMC at "+was.BMC)
-		},
 		"macs": func(was, is *Machine) string {
 			return when(isBarred(was) && isBarred(is) && !hasAll(is.MACs, was.MACs), otherHardware)
 		},
@@ -208,9 +205,11 @@ func (Machine) Safeguards() safeguards[Machine] {
 		},
 		// These lead to the safeguards of presets, expectations and roles, and the node follows them there.
 		"preset": nil, "name": nil, "labels": nil, "dhcp": nil,
+		// The node judges these too, because it knows which addresses are in use and which BMC has answered.
+		"address": nil, "address6": nil, "other_addresses": nil, "bmc": nil,
 
-		"address": nil, "gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "address6": nil, "gateway6": nil, "region": nil, "note": nil,
-		"bond_macs": nil, "bootloader": nil, "other_addresses": nil,
+		"gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "gateway6": nil, "region": nil, "note": nil,
+		"bond_macs": nil, "bootloader": nil,
 	}
 }
 

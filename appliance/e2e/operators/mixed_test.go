@@ -34,6 +34,7 @@ func playMixes(t *testing.T, sequences int) {
 		foreignJobQueued: 2, offeredBesideJob: 20, waitListed: 30,
 		driveFailed: 10, driveAlertRaised: 10, lostControllerRead: 1, storageRepaired: 5, warningResolved: 2,
 		hostsImported: 20, bmcAddressImported: 10, addressesAssigned: 10, labelsEdited: 10, machinePruned: 5,
+		timerImported: 20, timerLeftOut: 5, timerDroppedTag: 5,
 		installerOrdered: 10, profileErased: 2, namesOrdered: 2,
 		rolloutBegun: 20, rolloutShutdown: 10, rolloutStopped: 5, rolloutCorrected: 1, serverHung: 1,
 	}
@@ -44,7 +45,7 @@ func playMixes(t *testing.T, sequences int) {
 
 	rare := []milestone{volumeDeleted, foreignJobMetOwn, failedControllerRead, machineReplaced,
 		stagedJobRun, raidRequestLost, raidAnswerLost, foreignJobApplied, driveAlertEnded,
-		leaderLostInCycle, restoredInCycle, handedOn, timeEnded}
+		leaderLostInCycle, restoredInCycle, handedOn, timeEnded, timerMetHostname}
 	for _, route := range routesWithRareMoves {
 		rare = append(rare, routeMilestone(route))
 	}
@@ -62,10 +63,11 @@ func (m *mix) themes() [][]func() {
 		{m.tendRollout, m.tendRollout, m.tendRollout, m.tendRollout, m.tendRollout, m.steerRollout, m.hangServer, m.replaceServer},
 		{m.changeRAID, m.changeRAID, m.changeRAID, m.changeBIOS, m.changeBIOS, m.cancelJob, m.queueForeignJob, m.queueForeignJob,
 			m.approveRAID, m.endJobFaults},
-		{m.failDrive, m.failDrive, m.breakController, m.repairStorage, m.readDrives, m.readDrives, m.importHosts, m.resolveWarning},
-		{m.importHosts, m.assignAddresses, m.editLabels, m.prune, m.prune, m.replaceServer, m.changeBIOS, m.changeBIOS},
+		{m.failDrive, m.failDrive, m.breakController, m.repairStorage, m.readDrives, m.readDrives, m.importHosts, m.importFromNetBox,
+			m.resolveWarning},
+		{m.importHosts, m.importFromNetBox, m.assignAddresses, m.editLabels, m.prune, m.prune, m.replaceServer, m.changeBIOS, m.changeBIOS},
 		{m.runInstaller, m.runInstaller, m.installWithNames, m.erase, m.rejectBatch, m.retryEnded, m.resolveWarning},
-		{m.allocate, m.allocate, m.handBack, m.use, m.extend, m.tendPool, m.rescue, m.reassignAny},
+		{m.allocate, m.allocate, m.handBack, m.use, m.extend, m.tendPool, m.rescue, m.reassignAny, m.importFromNetBox},
 	}
 }
 

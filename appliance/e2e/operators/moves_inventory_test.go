@@ -25,7 +25,7 @@ const (
 // unusedBMCAddress is in the BMC network, and nothing answers there.
 const unusedBMCAddress = "192.0.2.200"
 
-// importHosts is a timer's import, which confirms nothing. Its list may have one wrong BMC address, or two swapped ones.
+// importHosts imports a file, mostly without a confirmation. The list may have one wrong BMC address, or two swapped ones.
 func (m *mix) importHosts() {
 	addresses := map[*host]string{}
 	for _, h := range m.hosts {

@@ -331,7 +331,8 @@ func recordData(t *testing.T, out, version string) {
 	}
 	withBMC := func(r fleet.ReportMachine, i int) {
 		do(r, fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: r.NewID, MACs: []string{macN(i)}, Labels: map[string]string{"rack": "r7"}, Note: new("late"),
-			Address: new(fmt.Sprintf("192.0.2.%d/24", 150+i)), Gateway: new("192.0.2.1"), DNS: &[]string{"192.0.2.53"}, Disk: new("DISK")}}},
+			NetBoxLabels: []string{"rack=r7"},
+			Address:      new(fmt.Sprintf("192.0.2.%d/24", 150+i)), Gateway: new("192.0.2.1"), DNS: &[]string{"192.0.2.53"}, Disk: new("DISK")}}},
 			fleet.PutBMC{MachineID: r.NewID, Address: new(fmt.Sprint("198.51.100.", i)), User: new("admin"), Password: secret}, fleet.LeaveAgent{SessionHash: r.SessionHash})
 		step(i, fleet.PowerDone, nil)
 	}

@@ -13,7 +13,7 @@ import (
 func (s *Server) Exports() map[string]string {
 	devices := [][]string{strings.Split("Name,Status,Tenant,Site,Location,Rack,Role,Manufacturer,Type,IP Address,ID,Serial number,"+
 		"Asset tag,Position (Device Bay),Position,Rack face,IPv4 Address,IPv6 Address,OOB IP,Description,Comments,Tags", ",")}
-	macColumns := "MAC Addresses,Primary MAC"
+	macColumns := "MAC Addresses,Primary MAC,Device Site,Device Status"
 	if s.Version == "4.0" {
 		macColumns = "MAC address"
 	}
@@ -24,22 +24,22 @@ func (s *Server) Exports() map[string]string {
 		if d.Position > 0 {
 			position = strconv.FormatFloat(d.Position, 'f', -1, 64)
 		}
-		devices = append(devices, []string{d.Name, title(d.Status), "", d.Site, "", withSuffix(d.Rack, d.Facility), d.Role, "Dell",
+		devices = append(devices, []string{cmp.Or(d.Name, "Unnamed device"), title(d.Status), "", d.Site, "", withSuffix(d.Rack, d.Facility), d.Role, "Dell",
 			"PowerEdge R650", cmp.Or(d.PrimaryIP6, d.PrimaryIP4), strconv.Itoa(d.ID), d.Serial, d.AssetTag, "", position, "Front",
 			d.PrimaryIP4, d.PrimaryIP6, d.OutOfBandIP, "", "", strings.Join(d.Tags, ",")})
 		for _, nic := range d.Interfaces {
-			row := []string{nic.Name, withSuffix(d.Name, d.AssetTag), "", title(strconv.FormatBool(!nic.IsDisabled)), typeLabels[nic.Type],
+			row := []string{nic.Name, d.display(), "", title(strconv.FormatBool(!nic.IsDisabled)), typeLabels[nic.Type],
 				"uplink", title(strconv.FormatBool(nic.IsManagement)), "cabled", strings.Join(nic.Addresses, ","), nic.MAC}
 			switch {
 			case s.Version == "4.0":
 			case nic.HasNoPrimaryMAC:
-				row = append(row, "")
+				row = append(row, "", d.Site, title(d.Status))
 			default:
-				row = append(row, nic.MAC)
+				row = append(row, nic.MAC, d.Site, title(d.Status))
 			}
 			interfaces = append(interfaces, row)
 		}
-		deviceObjects = append(deviceObjects, d.object())
+		deviceObjects = append(deviceObjects, s.device(&d))
 		interfaceObjects = append(interfaceObjects, s.interfaces(d)...)
 	}
 	return map[string]string{"devices.csv": asCSV(devices), "interfaces.csv": asCSV(interfaces),

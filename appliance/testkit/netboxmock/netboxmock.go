@@ -1,5 +1,5 @@
 // Package netboxmock serves the parts of NetBox's REST API that LPMOS reads, and writes NetBox's exports. It was
-// written from the source of NetBox 4.0.11 and 4.6.10, and has not been compared with a running NetBox.
+// written from the source of NetBox 4.0.11, 4.6.10 and 4.7.8.
 package netboxmock
 
 import (
@@ -30,7 +30,12 @@ type Device struct {
 	Tags                                []string
 	PrimaryIP4, PrimaryIP6, OutOfBandIP string
 	Interfaces                          []Interface
+	// IPs describes those of its addresses that are not plain active ones.
+	IPs map[string]IP
 }
+
+// IP is what NetBox knows about an address. If Status is empty, it is active.
+type IP struct{ Status, Role, NATInside string }
 
 // Interface is a device's interface. If Type is empty, it is physical.
 type Interface struct {
@@ -43,7 +48,7 @@ type Interface struct {
 
 // Server is the mock. Set its fields before the first request, or in Before.
 type Server struct {
-	Version     string   // "4.0" or "4.6"
+	Version     string   // "4.0", "4.6" or "4.7"
 	Devices     []Device // ordered by ID
 	MaxPageSize int      // 1,000 if zero
 	// Before sees each request first, and reports whether it has responded.
@@ -182,7 +187,7 @@ func (s *Server) devices(query url.Values) (objects []func() object, invalid str
 			matches = matches && slices.Contains(query[name], valueOf(*d))
 		}
 		if matches {
-			objects = append(objects, d.object)
+			objects = append(objects, func() object { return s.device(d) })
 		}
 	}
 	return objects, ""
@@ -236,7 +241,37 @@ func nestedIP(address string) any {
 
 func title(status string) string { return strings.ToUpper(status[:1]) + status[1:] }
 
-func (d *Device) object() object {
+// primaryIP has the NAT only since NetBox 4.7, and never the status or the role.
+func (s *Server) primaryIP(d *Device, address string) any {
+	ip, isSet := nestedIP(address).(object)
+	if !isSet {
+		return nil
+	}
+	if s.Version == "4.7" {
+		d.addNAT(ip, address)
+	}
+	return ip
+}
+
+func (d *Device) addNAT(ip object, address string) {
+	outside := []any{}
+	for _, other := range slices.Sorted(maps.Keys(d.IPs)) {
+		if d.IPs[other].NATInside == address {
+			outside = append(outside, nestedIP(other))
+		}
+	}
+	ip["nat_inside"] = nestedIP(d.IPs[address].NATInside)
+	ip["nat_outside"] = outside
+}
+
+func choice(value string) any {
+	if value == "" {
+		return nil
+	}
+	return object{"value": value, "label": title(value)}
+}
+
+func (s *Server) device(d *Device) object {
 	tags := []any{}
 	for _, tag := range d.Tags {
 		tags = append(tags, related(tag, tag))
@@ -245,19 +280,26 @@ func (d *Device) object() object {
 	if d.Position > 0 {
 		position = json.Number(fmt.Sprintf("%.1f", d.Position))
 	}
-	return object{"id": d.ID, "display": withSuffix(d.Name, d.AssetTag), "name": orNull(d.Name), "serial": d.Serial,
+	return object{"id": d.ID, "display": d.display(), "name": orNull(d.Name), "serial": d.Serial,
 		"asset_tag": orNull(d.AssetTag), "status": object{"value": d.Status, "label": title(d.Status)},
 		"device_type": object{"id": 1, "model": "PowerEdge R650", "manufacturer": related("Dell", "Dell")},
 		"role":        related(d.Role, d.Role), "site": related(d.Site, d.Site), "location": nil, "tenant": nil,
 		"rack": related(d.Rack, withSuffix(d.Rack, d.Facility)), "position": position, "tags": tags,
-		"primary_ip": nestedIP(cmp.Or(d.PrimaryIP6, d.PrimaryIP4)), "primary_ip4": nestedIP(d.PrimaryIP4),
-		"primary_ip6": nestedIP(d.PrimaryIP6), "oob_ip": nestedIP(d.OutOfBandIP), "description": "", "comments": ""}
+		"primary_ip": s.primaryIP(d, cmp.Or(d.PrimaryIP6, d.PrimaryIP4)), "primary_ip4": s.primaryIP(d, d.PrimaryIP4),
+		"primary_ip6": s.primaryIP(d, d.PrimaryIP6), "oob_ip": s.primaryIP(d, d.OutOfBandIP), "description": "", "comments": ""}
+}
+
+func (d Device) display() string {
+	if d.Name == "" {
+		return withSuffix("Dell PowerEdge R650", cmp.Or(d.AssetTag, strconv.Itoa(d.ID)))
+	}
+	return withSuffix(d.Name, d.AssetTag)
 }
 
 func (d Device) interfaceID(i int) int { return 100*d.ID + i }
 
 func (s *Server) interfaces(d Device) (objects []object) {
-	device := object{"id": d.ID, "display": withSuffix(d.Name, d.AssetTag), "name": orNull(d.Name), "description": ""}
+	device := object{"id": d.ID, "display": d.display(), "name": orNull(d.Name), "description": ""}
 	for i, nic := range d.Interfaces {
 		o := object{"id": d.interfaceID(i), "device": device, "name": nic.Name, "label": "", "description": "uplink",
 			"type":    object{"value": cmp.Or(nic.Type, "25gbase-x-sfp28"), "label": typeLabels[nic.Type]},
@@ -284,8 +326,11 @@ var typeLabels = map[string]string{"": "SFP28 (25GE)", "lag": "Link Aggregation 
 func addresses(d Device) (objects []object) {
 	for i, nic := range d.Interfaces {
 		for j, address := range nic.Addresses {
-			objects = append(objects, object{"id": 10*d.interfaceID(i) + j, "address": address,
-				"assigned_object_type": "dcim.interface", "assigned_object_id": d.interfaceID(i)})
+			ip := object{"id": 10*d.interfaceID(i) + j, "address": address,
+				"status": choice(cmp.Or(d.IPs[address].Status, "active")), "role": choice(d.IPs[address].Role),
+				"assigned_object_type": "dcim.interface", "assigned_object_id": d.interfaceID(i)}
+			d.addNAT(ip, address)
+			objects = append(objects, ip)
 		}
 	}
 	return objects

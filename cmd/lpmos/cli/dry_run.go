@@ -87,16 +87,43 @@ func OfferCommands(cmd *cobra.Command, purpose string, commands ...[]string) {
 	}
 }
 
+func sudoIfUsed() []string {
+	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
+		return []string{"sudo"}
+	}
+	return nil
+}
+
+// NextCommand returns a command that follows the running one, quoted for a shell. It has the flags by which the user
+// chose the node, and those of carried that the user has given.
+func NextCommand(cmd *cobra.Command, args []string, carried ...string) string {
+	words := slices.Concat(sudoIfUsed(), []string{"lpmos"}, args)
+	carried = append(carried, "--node", "--config")
+	if slices.Contains(StandaloneGroups, args[0]) {
+		carried = append(carried, "--standalone")
+	}
+	var leftOut []string
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if name := "--" + f.Name; !slices.Contains(carried, name) {
+			leftOut = append(leftOut, name)
+		}
+	})
+	if call, _ := cmd.Context().Value(callKey{}).(*Call); call != nil {
+		words = append(words, typedFlags(cmd, call.args, leftOut)...)
+	}
+	for i, word := range words {
+		words[i] = ShellQuoted(word)
+	}
+	return strings.Join(words, " ")
+}
+
 // SameCommand returns the running command without some flags and with others, quoted for a shell.
 func SameCommand(cmd *cobra.Command, leftOut []string, added ...string) []string {
 	call, _ := cmd.Context().Value(callKey{}).(*Call)
 	if call == nil {
 		return nil
 	}
-	words := strings.Fields(cmd.CommandPath())
-	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
-		words = slices.Insert(words, 0, "sudo")
-	}
+	words := append(sudoIfUsed(), strings.Fields(cmd.CommandPath())...)
 	args := cmd.Flags().Args()
 	flags := append(typedFlags(cmd, call.args, leftOut), added...)
 	if cmd.ArgsLenAtDash() < 0 {

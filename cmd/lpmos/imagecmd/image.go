@@ -93,6 +93,7 @@ func imageImport(node *cli.Node) *cobra.Command {
 			in.stdin = cmd.InOrStdin()
 			if !node.JSON {
 				in.Progress = cli.Terminal(cmd.ErrOrStderr())
+				in.Notes = cmd.ErrOrStderr()
 			}
 			img, err := in.Run(cmd.Context(), c, args[0])
 			if err == nil && wait {

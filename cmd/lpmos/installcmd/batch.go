@@ -229,13 +229,13 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	case b.Roll != nil && b.Roll.Paused:
 		return pausedError(cmd, b)
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: PXE boot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: PXE boot %s, then run %s\n", plain.Count(b.Waiting, "waiting machine"), approvalCommand(cmd, b.ID))
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.Waiting > 0:
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: approval is still required for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: approval is still required for %s: %s\n", plain.Count(b.Waiting, "machine"), approvalCommand(cmd, b.ID))
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.State != "done":
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: to follow progress, run lpmos watch %s\n", b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: to follow progress, run %s\n", cli.NextCommand(cmd, []string{"watch", b.ID}))
 	case b.Erased > 0 && b.Erase != wire.EraseQuick:
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint:", certificateHint(b))
 	}
@@ -249,6 +249,12 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		return fmt.Errorf("%d of %s did not boot", len(bad), plain.Count(b.Total, "machine"))
 	}
 	return cmp.Or(userDataErr, leftOutError(leftOut))
+}
+
+// approvalCommand returns the command that approves the rest of a batch on the terms that the user has given.
+// It must not be folded, or it could not be copied.
+func approvalCommand(cmd *cobra.Command, batch string) string {
+	return cli.NextCommand(cmd, []string{"batch", "approve", batch}, "--erase-data", "--any-contents", "--allow-lockout", "--over-cap", "--wait")
 }
 
 // failedBesides returns the failed machines of a batch, without those that its review has left out. A rollout lists

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -32,6 +33,7 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	var filter, method, command string
 	var yes bool
 	var within cli.Span
+	var patience time.Duration
 	var flags reviewFlags
 	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Erase the disks of one or more machines",
 		Long: eraseHelp + "\n\n" + followHelp + "\n\n" + confirm.FilterHelp,
@@ -39,6 +41,8 @@ func EraseCommand(node *cli.Node) *cobra.Command {
   lpmos erase web-3 --restart --wait
   # Decommission a server, whatever its OS has written to the disks
   lpmos erase web-3 --restart --any-contents --wait
+  # Power on servers that LPMOS has never seen, and review their disks
+  lpmos erase --select rack=7 --restart --wait-for-machines 15m --wait
   # Erase the next 20 used PCs that PXE boot, confirming each one
   lpmos erase --select state=discovered --follow 20 --wait
   # Preview erasing a rack
@@ -72,6 +76,12 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 		}
 		req.Restart = flags.restart
 		review, err := planWithBMCs(cmd.Context(), c, req)
+		if err == nil && patience > 0 {
+			if err := awaitMachines(cmd, c, req, review, patience, flags.dryRun); err != nil {
+				return err
+			}
+			review, err = planWithReadings(cmd.Context(), c, req)
+		}
 		if err != nil {
 			return err
 		}
@@ -99,6 +109,7 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	f.StringVar(&command, "command", "", "erase `command` to use for every disk, such as overwrite (default: the best command each disk supports)")
 	flags.add(cmd)
 	nextBootFlag(cmd, &flags.nextBoot)
+	waitForMachinesFlag(cmd, &patience)
 	f.BoolVar(&yes, "yes", false, "skip the prompt; requires --disk with the serial number, WWN or path of every disk")
 	followFlag(cmd, &req.Arrivals)
 	f.Var(&within, "within", "with --follow, the `time` to wait for machines (default 4h); with --next-boot, the time until the approval expires")

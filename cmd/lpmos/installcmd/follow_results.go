@@ -151,7 +151,7 @@ func (f *follower) report() error {
 	case err != nil:
 		return err
 	case len(unapproved) > 0:
-		_, _ = fmt.Fprintf(cli.Notes(f.cmd), "hint: approval is still required for %s: lpmos batch approve MACHINE\n", plain.Count(len(unapproved), "machine"))
+		_, _ = fmt.Fprintf(f.cmd.ErrOrStderr(), "hint: approval is still required for %s: %s\n", plain.Count(len(unapproved), "machine"), approvalCommand(f.cmd, "MACHINE"))
 		offerBatchesOverCap(f.node, f.cmd, f.nodes.Asked(), unapproved...)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case counts["failed"]+counts["left_out"] > 0:

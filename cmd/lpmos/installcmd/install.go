@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -162,11 +161,8 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 				return err
 			}
 		}
-		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
-			err = powerOnDeclared(cmd, c, review.Machines)
-		}
 		if err == nil && patience > 0 {
-			if err := awaitReports(cmd, c, review.Machines, patience); err != nil {
+			if err := awaitMachines(cmd, c, req, review, patience, flags.dryRun); err != nil {
 				return err
 			}
 			// Their architecture is known only now.
@@ -221,7 +217,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	nextBootFlag(cmd, &flags.nextBoot)
 	cmd.Flags().BoolVar(&prepares, "prepare", false, "add missing drivers, firmware and RAID support to a copy of the image (admins on Linux; uses sudo)")
 	UserDataFlags(cmd)
-	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
+	waitForMachinesFlag(cmd, &patience)
 	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)
 	allowLockoutFlag(cmd, &flags.allowLockout)
@@ -325,48 +321,6 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (
 		}
 	}
 	return review.Settings[0].Network, nil
-}
-
-// powerOnDeclared starts the machines that have no disks to review yet. One that is running is left alone.
-func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow) error {
-	for _, r := range rows {
-		if r.Start == nil || r.Start.How == types.StartByHand || !r.Start.ReportedAt.IsZero() {
-			continue
-		}
-		if _, err := c.Power(cmd.Context(), r.MachineID, types.PowerRequest{Action: fleet.PowerOn, Netboot: true, Erases: new("")}); err != nil {
-			return err
-		}
-		cli.Row(cmd.ErrOrStderr(), "powering on "+r.Name)
-	}
-	return nil
-}
-
-// awaitReports waits until each machine has reported its hardware. Running out of time is not an
-// error: the review shows which machines are missing.
-func awaitReports(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow, patience time.Duration) error {
-	selected := map[string]bool{}
-	for _, r := range rows {
-		selected[r.MachineID] = true
-	}
-	for end, last := time.Now().Add(patience), 0; time.Now().Before(end); {
-		missing, err := c.SelectMachines(cmd.Context(), "state=expected -is:out-of-service")
-		missing = slices.DeleteFunc(missing, func(m types.Machine) bool { return !selected[m.ID] })
-		if err != nil || len(missing) == 0 {
-			return err
-		}
-		if len(missing) != last {
-			last = len(missing)
-			names := ", including " + missing[0].Name
-			if last == 1 {
-				names = ": " + missing[0].Name
-			}
-			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to PXE boot"+names)
-		}
-		if err := NextPoll(cmd.Context()); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // NextPoll pauses between two requests for progress.

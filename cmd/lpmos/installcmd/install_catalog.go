@@ -80,6 +80,7 @@ func fetchForInstall(n *cli.Node, cmd *cobra.Command, c *client.Client, e types.
 	if !n.JSON {
 		notes = cmd.ErrOrStderr()
 		in.Progress = cli.Terminal(notes)
+		in.Notes = notes
 	}
 	cli.Row(notes, "downloading "+describeEntry(e))
 	img, err := in.FromCatalog(cmd.Context(), c, e)

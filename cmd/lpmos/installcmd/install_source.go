@@ -182,7 +182,7 @@ func (s *imageSource) sayCached(img types.Image) {
 
 // importImage replaces the image of the same name. An empty build means the entry's newest.
 func (s *imageSource) importImage(ctx context.Context, entry types.CatalogEntry, build string) (err error) {
-	in := imagecmd.Importing{Progress: cli.Terminal(s.notes)}
+	in := imagecmd.Importing{Progress: cli.Terminal(s.notes), Notes: s.notes}
 	in.Order.AllowUnencrypted = s.allowUnencrypted
 	var img types.Image
 	if entry.Name != "" {

@@ -25,9 +25,10 @@ func machineImport(node *cli.Node) *cobra.Command {
 			"- to read standard input. Importing the same list again has no effect.\n\n" +
 			"Invalid rows are reported by line number, and the remaining rows are imported. The exit code is then 1.\n\n" +
 			"Conflicts are checked against the final result, so one import can swap IP addresses or names. A row with an existing machine's MAC address " +
-			"and a different name renames that machine. Confirm renames and replaced IP addresses at the prompt, or with --yes.\n\n" +
+			"and a different name renames that machine. Confirm risky changes, such as renames and replaced IP or BMC addresses, at the prompt or with --yes.\n\n" +
 			"With --netbox, the devices that match --filter are read from NetBox's API instead of a file. New machines from NetBox boot from " +
-			"their local disk unless their status is planned, staged or inventory.\n\n" +
+			"their local disk unless their status is planned, staged or inventory. Active ones are also protected. " +
+			"Without a confirmation, devices with risky changes are left out, the others are imported, and the exit code is 5.\n\n" +
 			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
 			"Existing machines get these options only with --adopt. All DHCP options that will change are listed. " +
 			"New machines from a DHCP server's file boot from their local disk.\n\n" +
@@ -77,6 +78,10 @@ func machineImport(node *cli.Node) *cobra.Command {
 			if o.DryRun && result.Added+result.Changed > 0 {
 				node.OfferCommand(cmd, changeConfirmation(result)...)
 			}
+			if leftOut := countLeftOut(result); err == nil && leftOut > 0 {
+				node.OfferWithFlag(cmd, "if NetBox is right, confirm the changes", "--yes")
+				return &cli.ConflictError{Err: fmt.Errorf("%s with risky changes left out", plain.Count(leftOut, "device"))}
+			}
 			if err == nil && result.Refused > 0 {
 				err = &cli.Hinted{Err: fmt.Errorf("%s: %s rejected", source.name, plain.Count(result.Refused, "row")), Hint: "fix the rejected rows and import the whole list again"}
 			}
@@ -86,9 +91,18 @@ func machineImport(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "import unknown columns as labels")
 	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "adopt machines that are already in use: protect them and boot them from local disk")
 	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "map a column to a field, as `COLUMN=FIELD`; may be repeated")
-	cmd.Flags().BoolVar(&o.Rename, "yes", false, "rename machines and replace IP addresses without asking")
+	cmd.Flags().BoolVar(&o.Rename, "yes", false, "make risky changes without asking, such as renaming machines and replacing IP or BMC addresses")
 	netBox.addTo(cmd)
 	return cmd
+}
+
+func countLeftOut(result types.HostImport) (count int) {
+	for _, r := range result.Rows {
+		if r.Result == "refused" && isRisky(r) {
+			count++
+		}
+	}
+	return count
 }
 
 // hostSource is a host list and where it came from.
@@ -137,6 +151,9 @@ func showHostImport(w io.Writer, result types.HostImport, rowName string) {
 		detail := confirm.OutcomeDetail(r.Outcome)
 		if r.Column != "" {
 			detail = "column " + r.Column + ": " + detail
+		}
+		if result.DryRun && isRisky(r) {
+			detail += "; RISKY: " + strings.Join(r.Cautions, "; ")
 		}
 		cli.Row(w, fmt.Sprintf("%s %d", rowName, r.Line), r.Name, r.Result, detail)
 	}

@@ -142,6 +142,9 @@ func (p installer) fixValues(plan *wire.Plan, in planning.Input) error {
 		}
 		mac := network.links[0].MAC
 		if mac != m.AgentMAC && (f.Static || len(f.Cards) > 0) {
+			if f.Static && !isOnNetworkOf(in.Advice.AgentIP, link.Addresses[0]) { // --nic boot would cut the OS off
+				return invalid("network", found("installer_address_on_other_nic", "profile", p.Name, "address", link.Addresses[0], "card", mac))
+			}
 			return p.cannotCarry("network", "NIC "+mac+", which is not the boot NIC", "", "--nic boot")
 		}
 		warn(plan, network.warnings...)
@@ -173,6 +176,7 @@ func (p installer) fixValues(plan *wire.Plan, in planning.Input) error {
 	if len(values) > 0 {
 		plan.FirstBoot.Values = values
 	}
+	warnOfUnusedRecord(plan, in)
 	if link.DHCP && p.needsStatic() {
 		warn(plan, found("installer_keeps_lease", "profile", p.Name, "machine", m.Name))
 	} else if !p.uses("static_address") {

@@ -328,6 +328,9 @@ func addressOf(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error
 		return addressInLabel(n, m)
 	}
 	text := m.Address
+	if text == "" && m.Address6 != "" {
+		return netip.Prefix{}, conflict(found("only_address6", "machine", m.Name))
+	}
 	if text == "" {
 		return netip.Prefix{}, conflict(found("no_address", "machine", m.Name))
 	}

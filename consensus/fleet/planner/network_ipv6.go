@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// On a network without IPv4, the agent's address takes the place of DHCP as the default. It is static, because the
-// network may have no router. DHCPv4 is off, because some backends would delay every boot for it. On a dual-stack
+// On a network without IPv4, the record's address, or else the agent's, takes the place of DHCP as the default. It is
+// static, because the network may have no router. DHCPv4 is off, because some backends would delay every boot for it. On a dual-stack
 // network the default stays DHCPv4, so the plan is the same whichever family the firmware boots by.
 
 // keepsAgentAddress reports whether the form leaves the address of its first network to that default.
@@ -32,14 +32,38 @@ func defaultNIC(f *settings.NetworkForm, m *planning.Machine) string {
 func (p *plannedNetwork) keepAgentAddress(link *wire.Link, m *planning.Machine) {
 	link.DHCP, link.DHCPMetric = false, 0
 	link.RA = true
+	if recorded := recordedAddress6(m); recorded != "" {
+		link.Addresses = []string{recorded}
+		gateway, _ := netip.ParseAddr(m.Gateway6)
+		if gateway.IsLinkLocalUnicast() || isOnNetworkOf(m.Gateway6, recorded) {
+			link.Routes = append(link.Routes, wire.LinkRoute{To: "::/0", Via: gateway.String()})
+		}
+		p.notes = append(p.notes, found("recorded_address6_used", "address", recorded))
+		return
+	}
 	link.Addresses = []string{m.AgentIPv6 + "/64"}
 	p.notes = append(p.notes, found("agent_address_kept", "address", link.Addresses[0]))
 }
 
-// HasAgentAddress reports whether the plan's OS has the agent's IPv6 address as its static address. It does not parse
-// the configuration, because lists call it for every machine.
-func HasAgentAddress(p *wire.Plan, agentIP string) bool {
-	return strings.Contains(p.FirstBoot.NetworkConfig, `addresses: ["`+agentIP+`/64"]`) && isIPv6(agentIP)
+// recordedAddress6 returns the record's IPv6 address with its prefix length, or "" if the machine did not boot on that
+// network.
+func recordedAddress6(m *planning.Machine) string {
+	address, isHost := settings.ParseHost6(m.Address6, 64)
+	if !isHost || !m.IPv6Only || !address.Contains(addrOf(m.AgentIPv6)) {
+		return ""
+	}
+	return address.String()
+}
+
+// DefaultAddress6 returns the plan's static address if it is that default, or "". It does not parse the configuration,
+// because lists call it for every machine.
+func DefaultAddress6(p *wire.Plan, m *planning.Machine) string {
+	for _, address := range []string{recordedAddress6(m), m.AgentIPv6 + "/64"} {
+		if strings.Contains(p.FirstBoot.NetworkConfig, `addresses: ["`+address+`"]`) {
+			return addrOf(address).String()
+		}
+	}
+	return ""
 }
 
 // warnOfMissingIPv6 warns of an OS that relies on IPv4 where the nodes serve none. That is no known failure, because

@@ -77,7 +77,7 @@ func TestTheOSKeepsTheAgentsAddressWithoutIPv4(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPairing()
 			p.Machine.AgentIPv6, p.Machine.IPv6Only = agentIPv6, !c.dualStack
-			p.Machine.Address, p.Machine.Address6 = "10.0.0.5/24", "2001:db8:1::5"
+			p.Machine.Address, p.Machine.Address6 = "10.0.0.5/24", "2001:db8:2::5" // on other networks
 			p.Settings.NetworkConfig = c.file
 			if c.form != nil {
 				p.Settings.Network = &settings.NetworkForm{}
@@ -88,7 +88,7 @@ func TestTheOSKeepsTheAgentsAddressWithoutIPv4(t *testing.T) {
 				t.Fatalf("refused: %s", said)
 			}
 			config := plan.FirstBoot.NetworkConfig
-			if strings.Contains(config, kept) != c.keeps || HasAgentAddress(&plan, agentIPv6) != c.keeps {
+			if strings.Contains(config, kept) != c.keeps || (DefaultAddress6(&plan, p.Machine) == agentIPv6) != c.keeps {
 				t.Errorf("want the agent's address: %v, got\n%s", c.keeps, config)
 			}
 			if strings.Contains(said, "report its first boot") != c.warns {
@@ -104,7 +104,7 @@ func TestAnImageWithoutFirstBootDataIsNotPromisedTheAgentsAddress(t *testing.T) 
 	p.Machine.AgentIPv6, p.Machine.IPv6Only = agentIPv6, true
 	p.Image.Facts.NoSeed = "its partition table is full"
 	plan, said := p.plan()
-	if !plan.Installs() || HasAgentAddress(&plan, agentIPv6) || strings.Contains(said, "keeps the address") {
+	if !plan.Installs() || DefaultAddress6(&plan, p.Machine) != "" || strings.Contains(said, "keeps the address") {
 		t.Errorf("got the network %q and %s, want an install without the agent's address", plan.FirstBoot.NetworkConfig, said)
 	}
 	if !strings.Contains(said, "cannot configure the network") {

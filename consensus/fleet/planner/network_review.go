@@ -14,6 +14,7 @@ import (
 func explainNetwork(p *wire.Plan, in planning.Input) {
 	m, set := in.Machine, in.Settings
 	warnOfAddressWithoutLink(p, in)
+	warnOfUnusedRecord(p, in)
 	present := presentNetwork(m)
 	if present == nil {
 		warnOfUnservedAddress(p, in)

@@ -145,6 +145,8 @@ type ReviewRow struct {
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether hardware health readings are still pending because the agent just started. Request the review again to get them"`
 	AnyContents  *AnyContents   `json:"any_contents,omitempty" doc:"Present if the plan is based on an earlier inventory. The machine may then have to be approved again, unless the approval sets any_contents"`
 
+	Awaited *Awaited `json:"awaited,omitempty" doc:"Present if the machine cannot be reviewed until its agent reports"`
+
 	RAID *RAIDReview `json:"raid,omitempty" doc:"For a RAID change, what it does. The used field lists its drives"`
 
 	Confirm      string   `json:"confirm,omitempty" doc:"Serials of the disks whose data would be lost, separated by commas"`

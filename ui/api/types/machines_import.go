@@ -37,4 +37,5 @@ type HostRow struct {
 	Cells   []HostCell `json:"cells,omitempty" doc:"Field values of the machine record. Only returned if the request set the cells parameter and the row was accepted"`
 
 	Replaces []string `json:"replaces,omitempty" doc:"IP addresses that the machine loses because the import replaces them"`
+	Cautions []string `json:"cautions,omitempty" doc:"The row's risky changes, which need the rename parameter. Without it, a row from NetBox's API is refused, and any other list fails with status 409"`
 }

@@ -32,7 +32,11 @@ type MachineRecord struct {
 	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"IPv4 addresses to add or update for additional NICs, by MAC. An empty value removes the address"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
-	Adopt       bool              `json:"-"` // only an import asks for that
+
+	// Only an import asks for these.
+	Adopt        bool     `json:"-"`
+	ProtectIfNew bool     `json:"-"`
+	NetBoxLabels []string `json:"-"`
 }
 
 // Outcome says what a request did to one of many machines.

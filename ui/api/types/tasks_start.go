@@ -17,6 +17,14 @@ type Start struct {
 	Unread     bool      `json:"unread,omitempty" doc:"Whether the power state is still unknown because the first BMC query has not finished. Request the review again to get the result"`
 }
 
+// Awaited says whether a machine can come to its review without an approval.
+type Awaited struct {
+	Problem string `json:"problem,omitempty" doc:"Why waiting is useless, as text to display after the machine name"`
+	PowerOn bool   `json:"power_on,omitempty" doc:"Whether a power-on with a network boot would bring it. Only set if the request allows a reboot"`
+	Running bool   `json:"running,omitempty" doc:"Whether it is powered on, with no sign of a network boot"`
+	Failure string `json:"failure,omitempty" doc:"Why the last power action failed"`
+}
+
 // The values of Start.How.
 const (
 	StartPowerOn = "power_on"

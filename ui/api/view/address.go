@@ -80,9 +80,9 @@ func installedAddress(m *fleet.Machine, install *fleet.Task, reported string) st
 			return address
 		}
 	}
-	switch {
-	case planner.HasAgentAddress(plan, m.AgentIP): // the OS may report from a second address, which SLAAC gave it
-		return m.AgentIP
+	switch static := m.DefaultAddress6(plan); {
+	case static != "": // the OS may report from a second address, which SLAAC gave it
+		return static
 	case spec.Network == nil:
 		return addressInConfig(m, plan, reported)
 	case spec.Network.OnlyIPv6():

@@ -22,8 +22,8 @@ import (
 
 const (
 	requestTimeout = 2 * time.Minute
-	maxResponse    = 64 << 20
-	maxAttempts    = 5 // of a request that is rate limited
+	maxResponse    = 16 << 20 // 16 KiB for each object of a page
+	maxAttempts    = 5        // of a request that is rate limited
 	maxRetryWait   = time.Minute
 )
 
@@ -70,14 +70,42 @@ func NewClient(address, token string, roots *x509.CertPool) (*Client, error) {
 // page is one response to a request for a list. Its "next" link is not used, because a proxy can falsify it.
 type page[T any] struct {
 	Count   *int
-	Results []T
+	Results results[T]
+}
+
+var errPageTooLong = fmt.Errorf("the response has more than the %d objects that were requested", pageSize)
+
+// results stops decoding at the page size, because an object takes a hundred times more memory than its shortest JSON.
+type results[T any] []T
+
+func (r *results[T]) UnmarshalJSON(data []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	if first, err := decoder.Token(); err != nil || first != json.Delim('[') {
+		return errors.New("not a list")
+	}
+	*r = results[T]{}
+	for decoder.More() {
+		if len(*r) == pageSize {
+			return errPageTooLong
+		}
+		var object T
+		if err := decoder.Decode(&object); err != nil {
+			return err
+		}
+		*r = append(*r, object)
+	}
+	return nil
 }
 
 func getPage[T any](ctx context.Context, c *Client, path string, query url.Values) (p page[T], err error) {
 	if err := c.get(ctx, path, query); err != nil {
 		return p, err
 	}
-	if json.Unmarshal(c.body.Bytes(), &p) != nil || p.Count == nil || p.Results == nil {
+	err = json.Unmarshal(c.body.Bytes(), &p)
+	if errors.Is(err, errPageTooLong) {
+		return p, fmt.Errorf("%s: %w; check the URL, and any proxy in front of NetBox", c.api.JoinPath(path), errPageTooLong)
+	}
+	if err != nil || p.Count == nil || p.Results == nil {
 		return p, fmt.Errorf("%s: the response is not a list of NetBox 4; check the URL, and that no login page is in front of the API",
 			c.api.JoinPath(path))
 	}
@@ -146,7 +174,11 @@ func (c *Client) getOnce(ctx context.Context, path string, query url.Values) err
 	}
 	defer func() { _ = res.Body.Close() }()
 	c.body.Reset()
-	if _, err := c.body.ReadFrom(http.MaxBytesReader(nil, res.Body, maxResponse)); err != nil {
+	_, err = c.body.ReadFrom(http.MaxBytesReader(nil, res.Body, maxResponse))
+	if _, isTooLarge := errors.AsType[*http.MaxBytesError](err); isTooLarge {
+		return fmt.Errorf("the response is larger than %d MiB; lower MAX_PAGE_SIZE in NetBox's configuration", maxResponse>>20)
+	}
+	if err != nil {
 		return fmt.Errorf("cannot read the response: %w", err)
 	}
 	if res.StatusCode != http.StatusOK {

@@ -21,7 +21,7 @@ const (
 	// NetBox ignores the fields that its version lacks.
 	deviceFields    = "id,name,serial,asset_tag,status,role,site,location,rack,position,tags,primary_ip4,primary_ip6,oob_ip"
 	interfaceFields = "id,device,name,type,enabled,mgmt_only,lag,parent,bridge,mac_address,mac_addresses"
-	addressFields   = "id,address,assigned_object_id"
+	addressFields   = "id,address,status,role,nat_inside,nat_outside,assigned_object_id"
 
 	pageSize = 1000
 	// devicesPerRequest keeps a request line below gunicorn's limit of 4,094 bytes.
@@ -42,8 +42,8 @@ func (e *IgnoredFilterError) Error() string {
 }
 
 type ipAddress struct {
+	hostlist.NetBoxAddress
 	ID          int
-	Address     string
 	InterfaceID int `json:"assigned_object_id"`
 }
 
@@ -89,9 +89,9 @@ func (c *Client) interfacesOf(ctx context.Context, devices []hostlist.NetBoxDevi
 	if err != nil {
 		return nil, err
 	}
-	byInterface := map[int][]string{}
+	byInterface := map[int][]hostlist.NetBoxAddress{}
 	for _, a := range addresses {
-		byInterface[a.InterfaceID] = append(byInterface[a.InterfaceID], a.Address)
+		byInterface[a.InterfaceID] = append(byInterface[a.InterfaceID], a.NetBoxAddress)
 	}
 	byDevice := map[int][]hostlist.NetBoxInterface{}
 	for _, nic := range interfaces {

@@ -84,7 +84,7 @@ class ImportDialog {
     this.showCommand(file);
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
     if (this.adopt.checked) query.push(['adopt', true]);
-    if (!dryRun && this.preview?.rows.some((row) => row.renames || row.replaces)) query.push(['rename', true]); // as the button says
+    if (!dryRun && this.preview?.rows.some((row) => row.cautions)) query.push(['rename', true]); // as the button says
     try {
       /** @type {API.HostImport} */
       const answer = await api.importHosts(file, query);
@@ -138,10 +138,10 @@ class ImportDialog {
     const ready = answer.dry_run ? added + changed : 0;
     const renames = answer.dry_run ? answer.rows.filter((row) => row.renames) : [];
     const renumbered = answer.dry_run ? answer.rows.filter((row) => row.replaces) : [];
+    const risky = answer.dry_run ? answer.rows.filter((row) => row.cautions) : [];
     this.summary.replaceChildren(
       h('p', null, h('b', null, outcome(answer)), refused > 0 && adviceOn(answer)),
-      ...(renames.length ? [renameNote(renames)] : []),
-      ...(renumbered.length ? [renumberNote(renumbered)] : []),
+      ...(risky.length ? [riskNote(risky)] : []),
       ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
     this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'none'}`;
     this.offer.hidden = !unknown?.length && !this.asLabels.checked;
@@ -151,12 +151,13 @@ class ImportDialog {
     this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
     if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
     if (renumbered.length) this.go.append(`, renumbering ${renumbered.length.toLocaleString('en')}`);
+    if (risky.length && !renames.length && !renumbered.length) this.go.append(`, ${risky.length.toLocaleString('en')} with risks`);
     this.go.disabled = !ready;
     this.go.hidden = !answer.dry_run;
     if (!answer.dry_run && !this.adopt.checked) this.offerInstall(answer.rows);
-    // A list that renames or renumbers is not imported by a stray Enter.
+    // A risky list is not imported by a stray Enter.
     const isChoosing = this.columns.element.contains(document.activeElement) || document.activeElement === this.adopt;
-    if (!isChoosing && !renames.length && !renumbered.length) this.go.focus();
+    if (!isChoosing && !risky.length) this.go.focus();
   }
 }
 
@@ -172,16 +173,13 @@ function adviceOn({ refused, rows, unknown_columns: unknown }) {
   return ' Rejected rows are skipped. Fix them and import the file again.';
 }
 
-/** One mistyped MAC is enough to rename a machine. @param {API.HostRow[]} rows */
-function renameNote(rows) {
-  return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'existing machine', 'existing machines')}. `),
-    'Rows are matched to existing machines by MAC address or serial number, even if the name differs.');
-}
+const mostRisksShown = 5;
 
-/** @param {API.HostRow[]} rows */
-function renumberNote(rows) {
-  return h('p.note', null, h('b', null, `This list replaces IP addresses of ${plural(rows.length, 'existing machine', 'existing machines')}. `),
-    'A running server that uses DHCP changes its address when it renews its lease.');
+/** One mistyped MAC is enough for a risky change. @param {API.HostRow[]} rows */
+function riskNote(rows) {
+  const shown = rows.slice(0, mostRisksShown).map((row) => h('li', null, `${row.name}: ${row.cautions?.join('; ')}`));
+  if (rows.length > mostRisksShown) shown.push(h('li', null, `and ${rows.length - mostRisksShown} more, marked as risky below`));
+  return h('div.note', null, h('b', null, `This list has risky changes to ${plural(rows.length, 'machine', 'machines')}.`), h('ul', null, ...shown));
 }
 
 /** @param {API.HostImport} answer */

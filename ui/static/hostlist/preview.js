@@ -33,7 +33,7 @@ export class Preview {
     this.saidOnce = new Set(common.map(([warning]) => warning));
     const rank = (/** @type {API.HostRow} */ row) => {
       if (row.problem) return -2;
-      if (row.renames || row.replaces) return -1;
+      if (row.cautions) return -1;
       return row.warnings?.some((warning) => !this.saidOnce.has(warning)) ? 0 : Object.keys(results).indexOf(row.result);
     };
     this.#chosen = rows.toSorted((a, b) => rank(a) - rank(b) || a.line - b.line);
@@ -50,7 +50,8 @@ export class Preview {
     const byResult = Object.entries(results).map(([result, { word }]) => [word, rows.filter((row) => row.result === result)]);
     /** @type {[string, API.HostRow[]][]} */
     const groups = [['total', rows], ...byResult, ['renamed', rows.filter((row) => row.renames)],
-      ['renumbered', rows.filter((row) => row.replaces)], ['with warnings', rows.filter((row) => row.warnings?.length)]];
+      ['renumbered', rows.filter((row) => row.replaces)], ['risky', rows.filter((row) => row.cautions)],
+      ['with warnings', rows.filter((row) => row.warnings?.length)]];
     const buttons = groups.filter(([, group]) => group.length > 0).map(([word, group], index) => {
       const onclick = () => {
         buttons.forEach((button, i) => button.setAttribute('aria-pressed', String(i === index)));

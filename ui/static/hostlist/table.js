@@ -58,6 +58,7 @@ export function hostTable(rows, saidOnce) {
 /** Its own warnings, and a change that no cell shows. @param {API.HostRow} row @param {Set<string>} saidOnce */
 function notesOf(row, saidOnce) {
   const notes = (row.warnings ?? []).filter((warning) => !saidOnce.has(warning)).map((warning) => h('p.warn', null, linked(warning)));
+  notes.unshift(...(row.cautions ?? []).map((caution) => h('p.warn', null, h('b', null, 'Risky: '), caution)));
   if (row.result === 'changed' && !row.cells?.some((cell) => cell.changed)) notes.push(h('p', null, row.changes?.join(' · ')));
   return notes;
 }

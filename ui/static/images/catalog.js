@@ -91,7 +91,7 @@ export class Catalog {
     const cell = this.cells.get(entry.name), run = this.runs.get(entry.name);
     if (!cell) return;
     const busy = this.asked.has(entry.name) || Boolean(run && !run.done);
-    if (busy) cell.progress.show(run?.bytes_read, run?.bytes_total);
+    if (busy) cell.progress.show(run?.bytes_read, run?.bytes_total, run?.notice);
     const image = this.app.store.images.get(entry.name);
     const shown = busy || [image?.digest, image?.origin, this.checked.get(entry.name), this.app.why('admin')];
     redraw(cell.el, shown, () => (busy ? cell.progress.el : this.offer(entry, image)));

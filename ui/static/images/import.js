@@ -171,7 +171,7 @@ class ImportDialog {
   /** @param {API.ImageOrder} order @param {AbortSignal} signal */
   async download(order, signal) {
     const onframe = (/** @type {API.FrameEvent} */ { detail: frame }) => {
-      if (frame.type === 'import' && frame.import?.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total);
+      if (frame.type === 'import' && frame.import?.name === order.name) this.progress.show(frame.import.bytes_read, frame.import.bytes_total, frame.import.notice);
     };
     this.progress.show(0, 0);
     this.app.store.addEventListener('frame', onframe);

@@ -46,7 +46,7 @@ export class Imports {
     }
     for (const run of [...runs.values()].filter(wanted)) {
       const line = this.#lines.get(run.name) ?? this.#add(run);
-      line.progress?.show(run.bytes_read, run.bytes_total);
+      line.progress?.show(run.bytes_read, run.bytes_total, run.notice);
     }
   }
 

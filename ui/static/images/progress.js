@@ -13,12 +13,12 @@ export class Progress {
     this.el = h('div.import-progress', { data: { phase: 'installing' } }, this.track, this.words);
   }
 
-  /** @param {number} [read] @param {number} [total] 0 if it is not known */
-  show(read = 0, total = 0) {
+  /** @param {number} [read] @param {number} [total] 0 if it is not known @param {string} [notice] why nothing arrives */
+  show(read = 0, total = 0, notice = '') {
     const share = total > 0 ? Math.min(1, read / total) : 0;
     this.bar.style.transform = `scaleX(${share.toFixed(4)})`;
     this.track.setAttribute('aria-valuenow', String(Math.round(share * 100)));
-    this.words.textContent = inWords(read, total);
+    this.words.textContent = notice || inWords(read, total);
   }
 }
 
