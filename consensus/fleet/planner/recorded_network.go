@@ -22,11 +22,11 @@ func warnOfUnusedRecord(p *wire.Plan, in planning.Input) {
 	}
 	planned := plannedDevices(readDevices(p.FirstBoot.NetworkConfig))
 	static := AddressesOf(p, nil, m.AgentMAC).Static
-	fix := func(kind string, args ...any) *wire.Finding {
+	fix := func(forImage *wire.Finding) *wire.Finding {
 		if in.Profile != nil {
 			return found("configure_in_os")
 		}
-		return found(kind, args...)
+		return forImage
 	}
 	nics := CardsByPlace(m.Inventory)
 	for _, bond := range advice.Bonds {
@@ -34,9 +34,9 @@ func warnOfUnusedRecord(p *wire.Plan, in planning.Input) {
 		switch {
 		case planned.hasBondOf(bond):
 		case slices.Contains(bond, m.AddressCard):
-			warn(p, found("recorded_bond_unused", "nics", places, "because", fix("add_bond", "nics", places)))
+			warn(p, found("recorded_bond_unused", "nics", places, "because", fix(found("add_bond", "nics", places))))
 		default:
-			warn(p, found("recorded_bond_unused", "nics", places, "because", fix("add_further_bond", "nics", places)))
+			warn(p, found("recorded_bond_unused", "nics", places, "because", fix(found("add_further_bond", "nics", places))))
 		}
 	}
 	for i, nic := range nics {
@@ -45,9 +45,9 @@ func warnOfUnusedRecord(p *wire.Plan, in planning.Input) {
 		if address == "" || slices.Contains(static, addrOf(address)) || (isServed && usesDHCP) {
 			continue
 		}
-		because := fix("add_dhcp_network", "nic", i+1)
+		because := fix(found("add_dhcp_network", "nic", i+1))
 		if !isServed {
-			because = fix("add_static_network", "nic", i+1, "machine", m.Name, "address", address)
+			because = fix(found("add_static_network", "nic", i+1, "machine", m.Name, "address", address))
 		}
 		warn(p, found("recorded_other_address_unused", "address", address, "nic", i+1, "because", because))
 	}
@@ -56,7 +56,7 @@ func warnOfUnusedRecord(p *wire.Plan, in planning.Input) {
 		if m.IPv6Only {
 			flag = "--ipv6-only"
 		}
-		warn(p, found("recorded_address6_unused", "because", fix("add_flag", "flag", flag)))
+		warn(p, found("recorded_address6_unused", "because", fix(found("add_flag", "flag", flag))))
 	}
 }
 
