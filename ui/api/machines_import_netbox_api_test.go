@@ -225,11 +225,12 @@ func TestUnnamedDevicesAreJoinedInAnyOrder(t *testing.T) {
 		var got []string
 		node.Cluster.View(func(st *fleet.State) {
 			for _, m := range st.Machines() {
-				got = append(got, fmt.Sprint(m.IDs.Serial, " ", len(m.IDs.MACs), " ", m.IDs.MACs[:min(1, len(m.IDs.MACs))]))
+				got = append(got, fmt.Sprint(m.IDs.Serial, " ", slices.Sorted(slices.Values(m.IDs.MACs))))
 			}
 		})
 		slices.Sort(got)
-		if want := []string{"NB00000 3 [52:54:00:01:00:01]", "NB00001 3 [52:54:00:01:00:02]"}; !slices.Equal(got, want) {
+		want := []string{"NB00000 [52:54:00:01:00:01 52:54:00:02:00:01 52:54:00:03:00:01]", "NB00001 [52:54:00:01:00:02 52:54:00:02:00:02 52:54:00:03:00:02]"}
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", order, got, want)
 		}
 	}
