@@ -25,7 +25,7 @@ const (
 // unusedBMCAddress is in the BMC network, and nothing answers there.
 const unusedBMCAddress = "192.0.2.200"
 
-// importHosts imports a file, mostly without a confirmation. The list may have one wrong BMC address, or two swapped ones.
+// importHosts imports a file, and mostly confirms its risks. The list may have one wrong BMC address, or two swapped ones.
 func (m *mix) importHosts() {
 	addresses := map[*host]string{}
 	for _, h := range m.hosts {
@@ -43,7 +43,7 @@ func (m *mix) importHosts() {
 		list += h.mac + "," + addresses[h] + "\n"
 	}
 	args := []string{"machine", "import", "-"}
-	if m.chance(30) {
+	if m.chance(70) {
 		args = append(args, "--yes")
 	}
 	before := first.record().BMC

@@ -1,8 +1,10 @@
 package operators
 
 import (
+	"cmp"
 	"fmt"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -19,9 +21,13 @@ func (m *mix) importFromNetBox() {
 	tag := pick(m.world, []string{"blue", "green"})
 	wrong := pick(m.world, m.hosts)
 	before := map[*host]types.Machine{}
+	hasAnswered := map[*host]bool{}
 	var list hostlist.NetBoxList
 	for i, h := range m.hosts {
 		before[h] = h.record()
+		m.leader().View(func(s *fleet.State) {
+			hasAnswered[h] = cmp.Or(s.MachineByMAC(h.mac), fleet.NoMachine).Power.State != ""
+		})
 		device := hostlist.NetBoxDevice{ID: i, Name: h.name, Tags: []struct{ Name, Slug string }{{Name: tag}}}
 		device.Status.Value = "planned"
 		device.OutOfBandIP.Address = h.bmcAddress
@@ -47,13 +53,13 @@ func (m *mix) importFromNetBox() {
 	}
 	m.count(timerImported)
 	for i, row := range result.Rows {
-		m.judgeTimerImport(row, before[m.hosts[i]], m.hosts[i], tag)
+		m.judgeTimerImport(row, before[m.hosts[i]], hasAnswered[m.hosts[i]], m.hosts[i], tag)
 	}
 }
 
 // judgeTimerImport checks that an import without a confirmation has brought the labels up to date, and has replaced
 // nothing that a machine depends on.
-func (m *mix) judgeTimerImport(row types.HostRow, was types.Machine, h *host, tag string) {
+func (m *mix) judgeTimerImport(row types.HostRow, was types.Machine, hasAnswered bool, h *host, tag string) {
 	is := h.record()
 	otherTag := map[string]string{"blue": "green", "green": "blue"}[tag]
 	isAllocated := was.Pool != nil && was.Pool.Allocation != nil
@@ -64,7 +70,7 @@ func (m *mix) judgeTimerImport(row types.HostRow, was types.Machine, h *host, ta
 		m.fail("a timer's import changed the address of %s from %s to %s", h.name, was.Address, is.Address)
 	case is.Name != was.Name && (was.Name == h.name || isAllocated):
 		m.fail("a timer's import renamed %s to %s", was.Name, is.Name)
-	case is.BMC != was.BMC && was.Power.State != "":
+	case is.BMC != was.BMC && hasAnswered:
 		m.fail("a timer's import replaced the working BMC of %s", h.name)
 	case is.Protected != was.Protected || is.Labels["rack"] != was.Labels["rack"]:
 		m.fail("a timer's import changed what a person has set on %s", h.name)
