@@ -14,6 +14,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -50,8 +51,9 @@ func TestDashboardInChromium(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatalf("no tests in e2e (%v)", err)
 	}
+	needBinary := []string{"signin", "sso", "jobs", "install_form"}
 	for _, file := range files {
-		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" && name != "sso" && name != "jobs" { // these need real nodes
+		if name := strings.TrimSuffix(file, ".test.mjs"); !slices.Contains(needBinary, name) {
 			t.Run(name, func(t *testing.T) { runTests(t, name) })
 		}
 	}
@@ -79,6 +81,14 @@ func TestDownloadsAndCommandsInChromium(t *testing.T) {
 	testkit.Made(t, "bin/lpmos")
 	needBrowser(t)
 	runTests(t, "jobs")
+}
+
+//tier:no-qemu
+func TestTheInstallFormAgreesWithTheCLI(t *testing.T) {
+	t.Parallel()
+	testkit.Made(t, "bin/lpmos")
+	needBrowser(t)
+	runTests(t, "install_form")
 }
 
 // The main journeys work in a second browser too.

@@ -41,7 +41,8 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	}
 	for _, t := range s.CurrentTasks() { // in order: every node gives the same answer
 		if t.Open() && t.Spec.ImageName() == b.Name {
-			return nil, refuse(Conflict, "image %s is in use by open task %s", b.Name, t.ID)
+			return nil, refuse(Conflict, "image %s is in use by open task %s of %s; wait for the task, or cancel it", b.Name, t.ID,
+				cmp.Or(s.machines[t.MachineID], &Machine{Name: t.TargetMAC}).Name)
 		}
 	}
 	delete(s.images, b.Name)

@@ -37,6 +37,17 @@ func (m *Machine) endMissedReboot(at time.Time) {
 	}
 }
 
+// followMissedReboot ends the failure once the machine has booted after all. old may be nil.
+func (s *State) followMissedReboot(old, m *Machine) {
+	if s.level < LevelEvidence || old == nil || m.Power.Request != nil || !HasMissedReboot(m) {
+		return
+	}
+	wasPoweredOn := old.IsOff() && m.Power.State == PowerOn
+	if wasPoweredOn || m.Netboots > old.Netboots || m.BootID != old.BootID {
+		m.Power.dismiss()
+	}
+}
+
 func (b DismissPowerFailure) apply(s *State, c Command) (any, error) {
 	m, err := s.machineForPower(b.MachineID)
 	switch {

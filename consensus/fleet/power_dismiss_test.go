@@ -32,6 +32,21 @@ func TestAMissedRebootOutlastsATestOfItsBMC(t *testing.T) {
 	}
 }
 
+func TestAMissedRebootEndsWithABootAndNotWithAnotherPassword(t *testing.T) {
+	t.Parallel()
+	r := withFailedReboot(t, Level, PowerCheck)
+	r.must(PutBMC{MachineID: "m0", User: new("other")})
+	wantSame(t, "missed after a new login", HasMissedReboot(r.member(0)), true)
+	r.must(AskPower{MachineID: "m0", Action: PowerStatus})
+	refused := r.bmc(0, PowerDone, "")
+	refused.Problem = &PowerProblem{Kind: ProblemPassword, Text: "wrong password"}
+	r.must(refused)
+	wantSame(t, "missed after that has failed too", HasMissedReboot(r.member(0)), true)
+	r.must(r.bmc(0, 0, PowerOff))
+	r.must(r.bmc(0, 0, PowerOn))
+	wantSame(t, "failed after a boot", r.member(0).Power.Failed() != nil, false)
+}
+
 func TestAFailedRebootIsDismissedUnlessTheMachineIsOff(t *testing.T) {
 	t.Parallel()
 	dismiss := DismissPowerFailure{MachineID: "m0"}

@@ -143,9 +143,18 @@ func (s *State) ownOrDefaultSpec(m *Machine, asked string) (Spec, error) {
 }
 
 // OwnSettings are what a batch with InstallNew starts from for the machine. They are empty if there are none.
-func (s *State) OwnSettings(m *Machine) Settings {
-	spec, _ := s.ownOrDefaultSpec(m, "")
-	return spec.Settings
+func (s *State) OwnSettings(m *Machine) Settings { return s.OwnSpec(m, "").Settings }
+
+// OwnSpec is OwnSettings for a batch that may name a preset.
+func (s *State) OwnSpec(m *Machine, preset string) Spec {
+	spec, _ := s.ownOrDefaultSpec(m, preset)
+	return spec
+}
+
+// HasOwnSettings reports whether an install of the machine starts from anything but the default preset.
+func (s *State) HasOwnSettings(m *Machine) bool {
+	_, hasSaved := s.InstalledWith(m)
+	return hasSaved || m.Installed != nil || m.Preset != ""
 }
 
 // reinstalls reports whether the batch may erase only the machine's old OS. A spare has none, so it gets an ordinary

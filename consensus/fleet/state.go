@@ -320,6 +320,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 	m.forgetMendedFaults()
 	m.dropUsedInheritance()
 	s.stampAllocation(old, m)
+	s.followMissedReboot(old, m)
 	s.followOutage(old, m)
 	s.followProof(old, m)
 	s.followOrder(old, m)

@@ -29,6 +29,7 @@ type (
 func (s *Server) batchRoutes() {
 	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview a batch install or erase", s.planBatch)
 	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Compare the install settings that the selected machines would use by default", s.sharedOwnSettings)
+	route(s, http.MethodPost, "/batches/form", 200, auth.Holder, "Get the settings that an install of the selected machines would apply, and their sources", s.installForm)
 	route(s, http.MethodPost, "/agent-requests", 204, auth.Operator, "Have discovered machines boot the agent at their next network boot", s.requestAgent)
 	route(s, http.MethodPost, "/batches", 201, auth.Holder, "Create a batch and approve its plans", s.createBatch)
 	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)

@@ -33,6 +33,20 @@ func (f knownFailures) reasons() []string {
 	return slices.DeleteFunc(slices.Concat(f.boot, []string{f.settings, f.userData, f.login}), func(reason string) bool { return reason == "" })
 }
 
+// consequences completes "install anyway, although …".
+func (f knownFailures) consequences() (all []string) {
+	add := func(applies bool, text string) {
+		if applies {
+			all = append(all, text)
+		}
+	}
+	add(len(f.boot) > 0, "the OS may not boot or have a network")
+	add(f.settings != "", "some settings will have no effect")
+	add(f.userData != "", "user data will be discarded")
+	add(f.login != "", "nobody will be able to log in")
+	return all
+}
+
 // forViewers words the reasons for a place that viewers read, who may not see user data.
 func (f knownFailures) forViewers() []string {
 	if f.userData != "" {

@@ -17,6 +17,7 @@ import (
 type loginSource struct {
 	config wire.Configurer
 	user   string // the image's default
+	digest string
 	spec   fleet.Spec
 	task   *fleet.Task // that installed it; may be nil
 	// earlier says that an earlier version installed it, whose seed let a list of users replace the default one.
@@ -34,7 +35,7 @@ func loginSourceOf(st *fleet.State, m *fleet.Machine) *loginSource {
 	if in == nil || m.Unfinished || m.WrittenBy != "" {
 		return nil
 	}
-	src := &loginSource{config: in.Config, user: in.User, hostKeys: in.HostKeys, port: in.SSHPort, task: st.Task(in.TaskID)}
+	src := &loginSource{config: in.Config, user: in.User, digest: in.Digest, hostKeys: in.HostKeys, port: in.SSHPort, task: st.Task(in.TaskID)}
 	src.spec, _ = st.InstalledWith(m)
 	src.dhcpStopped = fleet.DHCPStopped(st, m.IP())
 	if f := st.FactsOf(in.Digest); f != nil && in.Config == "" {
@@ -71,6 +72,17 @@ func (src *loginSource) login(m *fleet.Machine, users *sshUserCache) *types.Logi
 		l.Text += " (username unknown)"
 	}
 	return l
+}
+
+// withdrawUselessLogin replaces the SSH command of an OS that was given no way to log in, and whose image has none.
+func (s *Server) withdrawUselessLogin(v *types.Machine, src *loginSource) {
+	if src == nil || v.Login.NoSSH || src.spec.Image == "" || s.cfg.ImageLacksLogin == nil {
+		return
+	}
+	if len(src.spec.SSHKeys) == 0 && src.spec.UserData == "" && s.cfg.ImageLacksLogin(src.digest) {
+		v.Login.User, v.Login.NoSSH = "", true
+		v.Login.Text = "nobody can log in, because the install had no SSH key; reinstall with one"
+	}
 }
 
 // sshUser picks the account that most likely has a key: the default user gets those of the settings.

@@ -142,6 +142,7 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	events := s.events(m.IDs.MACs)
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, events), m)
 	v.InstalledWith, v.Login, v.Rescue = with, login.login(m, &s.sshUsers), rescueLogin(m, events)
+	s.withdrawUselessLogin(&v, login)
 	v.RecoveryKeys = len(keys)
 	warnOfReplacedNIC(&v, login)
 	v.Emergency = s.emergencyOffers(ctx, m.ID)

@@ -46,7 +46,9 @@ func (s *Server) assignAddresses(ctx context.Context, a types.MachinesAction, ma
 	case a.DryRun || len(edits) == 0:
 		return out, nil
 	case a.Assignment != "" && a.Assignment != out.Assignment:
-		return out, assignmentConflict("the assignment is no longer the one that was shown; review it again")
+		p := assignmentConflict("the assignment is no longer the one that was shown; review it again")
+		p.Kind = types.ErrorAssignmentChanged
+		return out, p
 	case a.Assignment == "" && replacing >= 0:
 		o := out.Machines[replacing]
 		p := assignmentConflict("machine %s would lose %s; review a dry run, and send its assignment field to confirm", o.Name, o.Replaces[0])

@@ -12,14 +12,13 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// sharedOwnSettings returns what a form for an install with own_settings starts from.
+// sharedOwnSettings returns what an install with own_settings starts from.
 func (s *Server) sharedOwnSettings(ctx context.Context, in *struct{ Body types.Selection }) (*struct{ Body types.OwnSettings }, error) {
 	machines, err := s.selected(in.Body)
 	if err != nil {
 		return nil, err
 	}
 	var all []fleet.Settings
-	var presets []string
 	var v types.OwnSettings
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		var usable []*fleet.Machine
@@ -32,18 +31,13 @@ func (s *Server) sharedOwnSettings(ctx context.Context, in *struct{ Body types.S
 			own := st.OwnSettings(m)
 			own.Names, own.OldData = "", "" // only a request can rename machines, or have data erased
 			all = append(all, own)
-			saved, _ := st.InstalledWith(m)
-			presets = append(presets, cmp.Or(m.Preset, saved.Preset))
 		}
 		v.Corrects = correctedBatch(st, usable)
 		// Only operators may read a preset's user data.
 		if len(usable) == 1 && auth.Operator.Met(auth.CallerOf(ctx)) {
 			v.WithoutDrift = withoutDrift(st, usable[0])
 		}
-		presets = slices.Compact(presets)
-		if len(presets) == 1 && st.Preset(presets[0]) != nil {
-			v.Preset = presets[0]
-		}
+		v.Preset = sharedPreset(st, usable)
 	})
 	v.Settings, v.Differing = sharedSettings(all)
 	return &struct{ Body types.OwnSettings }{v}, nil

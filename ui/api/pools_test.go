@@ -20,7 +20,7 @@ func TestTheRoutesOfAHolder(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
 	known := regexp.MustCompile(`^(GET|POST|PUT) /api/v1/(plan|catalog/choose|user-data/(split|combine)|pools/{name}/(allocate|check)|tasks(/{id}/(approve|cancel|retry|scan))?|` +
-		`batches(/plan|/settings|/{id}/(review|approve|cancel|reject|pause|resume|skip))?|machines/(actions|{id}/(power|extend|return|complete-allocation|accept-user-data|accept-silence|dismiss-power-failure)))$`)
+		`batches(/plan|/settings|/form|/{id}/(review|approve|cancel|reject|pause|resume|skip))?|machines/(actions|{id}/(power|extend|return|complete-allocation|accept-user-data|accept-silence|dismiss-power-failure)))$`)
 	for route, need := range s.Routes() {
 		if need == auth.Holder && !known.MatchString(route) && !strings.HasSuffix(route, "/machines/{id}/boot") {
 			t.Errorf("%s is open to holders; see that fleet.State.checkActor knows its command, and list it here", route)

@@ -45,7 +45,12 @@ func (s *Server) listPresets(ctx context.Context, _ *nothing) (*struct{ Body typ
 	list := types.PresetList{Presets: []types.Preset{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, p := range st.Presets() {
-			list.Presets = append(list.Presets, presetFor(ctx, *p))
+			v := presetFor(ctx, *p)
+			set, _ := completeFromPreset(st, p.Settings, "", nil) // which names no preset
+			if err := checkForAnyMachine(st, set); err != nil && auth.Operator.Met(auth.CallerOf(ctx)) {
+				v.Problem = err.Error()
+			}
+			list.Presets = append(list.Presets, v)
 		}
 	})
 	return &struct{ Body types.PresetList }{list}, nil
@@ -142,20 +147,21 @@ func (s *Server) presetWarnings(set fleet.Settings) ([]firstBootWarning, error) 
 // the image or the profile can still be replaced.
 func (s *Server) refusalWarnings(set fleet.Settings) []firstBootWarning {
 	var err error
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		switch {
-		case set.Profile != "":
-			err = cmp.Or(st.CheckInstaller(set.Profile), st.CheckSettings(set, nil))
-		case set.Image != "":
-			if meant := imagesMeantIn(st, set.Image); len(meant) == 1 {
-				err = st.CheckSettings(set, meant[0])
-			}
-		}
-	})
+	s.cfg.Cluster.View(func(st *fleet.State) { err = checkForAnyMachine(st, set) })
 	if err == nil {
 		return nil
 	}
 	return []firstBootWarning{{text: "installs with this preset will be refused: " + err.Error()}}
+}
+
+func checkForAnyMachine(st *fleet.State, set fleet.Settings) error {
+	if set.Profile != "" {
+		return cmp.Or(st.CheckInstaller(set.Profile), st.CheckSettings(set, nil))
+	}
+	if meant := imagesMeantIn(st, set.Image); set.Image != "" && len(meant) == 1 {
+		return st.CheckSettings(set, meant[0])
+	}
+	return nil
 }
 
 func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, error) {
@@ -185,19 +191,22 @@ func (s *Server) inSettings(location string, err error) error {
 // withPreset fills in settings from the named preset, if any. After that, missing keys are the default
 // preset's, and a missing image is the only one in the store.
 func (s *Server) withPreset(set fleet.Settings, name string, without []string) (_ fleet.Settings, err error) {
-	s.cfg.Cluster.View(func(st *fleet.State) {
-		if p := st.Preset(name); p != nil {
-			set = set.Over(p.Without(without))
-		} else if name != "" {
-			err = fieldProblem("preset", noPreset(st, name))
-		}
-		if p := st.DefaultPreset(); p != nil {
-			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys}.Without(without))
-		}
-		if images := withoutPreparedCopies(st.Images()); len(images) == 1 && set.Profile == "" {
-			set.Image = cmp.Or(set.Image, images[0].Name)
-		}
-	})
+	s.cfg.Cluster.View(func(st *fleet.State) { set, err = completeFromPreset(st, set, name, without) })
+	return set, err
+}
+
+func completeFromPreset(st *fleet.State, set fleet.Settings, name string, without []string) (_ fleet.Settings, err error) {
+	if p := st.Preset(name); p != nil {
+		set = set.Over(p.Without(without))
+	} else if name != "" {
+		err = fieldProblem("preset", noPreset(st, name))
+	}
+	if p := st.DefaultPreset(); p != nil {
+		set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys}.Without(without))
+	}
+	if images := withoutPreparedCopies(st.Images()); len(images) == 1 && set.Profile == "" {
+		set.Image = cmp.Or(set.Image, images[0].Name)
+	}
 	return set, err
 }
 

@@ -184,7 +184,19 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	if !ok {
 		return nil, fmt.Errorf("failed to create boot profile %s: unexpected result type %T", b.Name, result)
 	}
-	return &profileOut{profileView(put, true)}, s.releaseFiles(before)
+	v := profileView(put, true)
+	v.Warnings = unreadAnswerWarnings(put)
+	return &profileOut{v}, s.releaseFiles(before)
+}
+
+func unreadAnswerWarnings(p *fleet.Profile) (warnings []string) {
+	read := p.AsRead(nil).Answers
+	for _, a := range p.Answers {
+		if !slices.ContainsFunc(read, func(other fleet.AnswerFile) bool { return other.Name == a.Name }) {
+			warnings = append(warnings, "answer file "+a.Name+" has no effect, because nothing refers to it; its URL is {{answers}}"+a.Name)
+		}
+	}
+	return warnings
 }
 
 func (s *Server) deleteProfile(ctx context.Context, in *profileName) (*nothing, error) {

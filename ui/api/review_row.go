@@ -100,7 +100,7 @@ func (row *draftRow) describe(st *fleet.State, start *types.Start, now time.Time
 	if !t.Spec.FastBoot && st.CouldFastBoot(m, plan, st.Image(v.Image)) {
 		v.AllNotes = append(slices.Clip(v.AllNotes), fastBootHint)
 	}
-	v.WillFail = row.failures.reasons()
+	v.WillFail, v.Consequences = row.failures.reasons(), row.failures.consequences()
 	v.Lockout = slices.Concat(row.sessionLockouts, v.WillFail)
 	v.UplinkText = finding.UplinkNote(plan)
 	if v.UplinkText != "" {

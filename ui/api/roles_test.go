@@ -39,6 +39,7 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"POST /batches":                   403,
 		"POST /agent-requests":            403,
 		"POST /batches/plan":              403,
+		"POST /batches/form":              403,
 		"POST /batches/settings":          403,
 		"POST /user-data/split":           403,
 		"POST /user-data/combine":         403,

@@ -85,6 +85,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/agent-requests":          "POST",
 		"/api/v1/batches":                 "GET HEAD POST",
 		"/api/v1/batches/plan":            "POST GET HEAD",
+		"/api/v1/batches/form":            "POST GET HEAD",
 		"/api/v1/batches/settings":        "POST GET HEAD",
 		"/api/v1/user-data/split":         "POST",
 		"/api/v1/user-data/combine":       "POST",

@@ -33,6 +33,10 @@ func Combine(files []File) (string, error) {
 	if len(files) == 1 {
 		return files[0].Text, nil
 	}
+	return combineAll(files)
+}
+
+func combineAll(files []File) (string, error) {
 	var message strings.Builder
 	message.WriteString(combinedHeader)
 	for i, f := range files {

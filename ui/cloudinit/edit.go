@@ -40,6 +40,7 @@ func Parts(userData string) (parts []Part, isReadOnly bool) {
 // Its errors are those of Combine.
 func Join(parts []Part) (string, error) {
 	var files []File
+	isNamed := false
 	for i, part := range parts {
 		if strings.TrimSpace(part.Text) == "" {
 			continue
@@ -52,10 +53,14 @@ func Join(parts []Part) (string, error) {
 		case isOnlyAddition:
 			name = cmp.Or(part.Name, addedName)
 		}
+		isNamed = part.Name != ""
 		files = append(files, File{Name: name, Text: part.Text})
 	}
 	if len(files) == 0 {
 		return "", nil
+	}
+	if len(files) == 1 && isNamed && files[0].checkCombinable() == nil { // plain text has no place for a name
+		return combineAll(files)
 	}
 	return Combine(files)
 }

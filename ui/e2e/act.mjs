@@ -16,6 +16,13 @@ export async function act(page, action) {
   await chosen.locator('visible=true').click();
 }
 
+/** Closes a dialog in which something was typed. */
+export async function discardDialog(page) {
+  await page.keyboard.press('Escape');
+  await page.click('[data-do=discard]');
+  await page.waitForSelector('dialog', { state: 'detached' });
+}
+
 /** Opens a tab of a machine's page. */
 export async function openTab(page, tab) {
   await page.click(`#page .tabs [data-tab=${tab}]`);

@@ -36,13 +36,9 @@ test('the bulk edit assigns addresses from a pattern', async (t) => {
   await sees('Left out: the machine is protected');
   await node.api('machines/m-3', { labels: { vip: '10.0.7.11' } }, 'PUT');
   await page.click('[data-confirm=assign]');
-  await sees('no longer the one that was shown');
+  await sees('the assignment has changed');
+  await sees('10.0.7.14');
   assert.deepEqual(await addresses(), [undefined, '10.0.9.9', undefined, undefined]);
-  await page.click('dialog footer button:has-text("Cancel")');
-  await closed();
-
-  await actOnSelection(page, 'label');
-  await save('san=10.0.30.{11..50}', '10.0.7.{11..50}/24');
   await page.click('[data-confirm=assign]');
   await closed();
   assert.deepEqual(await addresses(), ['10.0.7.12/24', '10.0.7.13/24', undefined, '10.0.7.14/24']);

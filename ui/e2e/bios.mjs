@@ -2,11 +2,14 @@
 //
 //   node bios.mjs LOGIN_LINK SCREENSHOT_DIR
 //
-// web-1 is a Dell with a pending asset tag. The BMC of web-2 has no BIOS settings. web-3 is another Dell.
+// web-1 is a Dell with a pending asset tag. The BMC of web-2 has no BIOS settings. The others are Dells too,
+// and web-3 has BIOS 2.7.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { launch } from './browser.mjs';
+import { actOnSelection } from './selection.mjs';
+import { shoot } from './shoot.mjs';
 
 const [link, shots] = process.argv.slice(2);
 
@@ -69,6 +72,35 @@ try {
   await page.click('[data-do=cancel-job]');
   await page.click('[data-confirm=cancel-job]');
   await page.locator('.notes [data-kind=bmc_job]').waitFor({ state: 'detached' });
+
+  // An edit is not lost with its tab, and the review names the pending value that it undoes.
+  await page.evaluate('location.hash = "#/m/web-1/hardware"');
+  await load.click();
+  assert.equal(await rows.filter({ hasText: 'ChapSecret' }).locator('input').count(), 0);
+  await page.getByLabel('New value of AssetTag').fill('');
+  await page.click('#page .tabs [data-tab=disks]');
+  await page.click('text=Keep editing');
+  await page.getByRole('button', { name: 'Review 1 change…' }).click();
+  await page.locator('dialog tr', { hasText: /AssetTag.*<b>tag<\/b> is pending/s }).waitFor();
+  await page.click('dialog footer button:text-is("Cancel")');
+  await page.click('.bios button:text-is("Discard")');
+
+  await page.evaluate('location.hash = "#/machines"');
+  await page.locator('tr', { hasText: 'web-5' }).waitFor();
+  await page.keyboard.press('*');
+  await actOnSelection(page, 'firmware');
+  await page.locator('dialog tr', { hasText: /BIOS.*2\.7.*web-3/s }).waitFor();
+  await shoot(page, 'firmware', 'dialog h2');
+  await page.keyboard.press('Escape');
+  await actOnSelection(page, 'bios');
+  await page.getByLabel('New value of AssetTag').fill('rack-7');
+  await shoot(page, 'bios-selection', 'dialog h2');
+  await page.getByRole('button', { name: 'Review 1 change…' }).click();
+  await page.locator('dialog .note.bad', { hasText: /web-2.*left out/ }).waitFor();
+  await shoot(page, 'bios-review', '[data-confirm=bios]');
+  await page.click('[data-confirm=bios]');
+  await page.waitForSelector('[data-confirm=bios]', { state: 'detached' });
+  await page.locator('dialog', { hasText: /web-1.*job for the pending settings/s }).waitFor();
   assert.deepEqual(errors, []);
 } catch (e) {
   console.error(errors, await page.innerText('body'));

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { act, approveReview, openTab } from './act.mjs';
+import { act, approveReview, discardDialog, openTab } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode, unknown } from './node.mjs';
 
@@ -105,7 +105,7 @@ test('a reconnect keeps search, scroll, focus and typed text', async (t) => {
   await live(page);
   assert.match(sockets.at(-1).url(), /since=[1-9]/, 'it asked for what it missed');
   assert.equal(await page.inputValue('#f-target_mac'), '52:54:00:aa');
-  await page.keyboard.press('Escape');
+  await discardDialog(page);
   await page.waitForFunction(() => document.querySelector('#chips [data-filter=""] b').textContent === '301');
   await page.focus(`tr[data-key="${there.focus}"] a`);
   const back = await where();

@@ -93,7 +93,8 @@ test('signs follow the worst problem in every view, and rows name it first', asy
     }
   }
   await page.goto(`${node.url}#/overview`);
-  await page.waitForSelector(`[data-part=batches] [data-phase=failed] [href$="${node.batch.id}"]`);
+  // m-2 stopped responding after its install, which is not the batch's fault.
+  await page.waitForSelector(`[data-part=batches] [data-phase=warning] [href$="${node.batch.id}"]`);
   await page.waitForSelector(`[data-part=batches] [data-phase=warning] [href$="${node.rollout.id}"]`);
   assert.equal(await page.locator('.figures [data-phase=installed]').count(), 0);
 });

@@ -49,7 +49,7 @@ test('an installed machine moves to another image with its settings, on its OS d
   assert.deepEqual(await installOf(node, 'm-2'), ['approved', 'debian-12', 'OS-2', 'role-2', [key]]);
 });
 
-test('an install that is known to fail needs its own checkbox, which is the override', async (t) => {
+test('an install that is known to fail needs its own checkbox, and the override', async (t) => {
   const { node, page } = await visit(t, '#/m/m-2');
   await act(page, 'install');
   await page.waitForSelector(plans('OS-2', 'debian-13'));
@@ -59,6 +59,7 @@ test('an install that is known to fail needs its own checkbox, which is the over
   const box = 'dialog [data-machine=m-2] input';
   assert.equal(await page.isChecked(box), false);
   await page.check(box);
+  await page.check('#allow-lockout');
   await page.fill('#proof', 'OS-2');
   await page.click(go);
   await page.waitForSelector('dialog', { state: 'detached' });
@@ -99,15 +100,14 @@ test('a selection of installed and new machines is one review', async (t) => {
   assert.deepEqual(await Promise.all(['m-2', 'm-3'].map(async (id) => Boolean((await node.taskOf(id)).disk_layout.keep_root_size))), [true, false]);
 });
 
-test('a chosen disk is refused if the machine’s record selects another', async (t) => {
+test('no disk can be chosen if the machine’s record selects one', async (t) => {
   const { node, page } = await visit(t, '#/m/m-4');
   await node.api('machines/m-4', { disk: 'SPARE-4' }, 'PUT');
   await act(page, 'install');
   await page.selectOption('#f-image', 'debian-12');
   await page.waitForSelector(plans('SPARE-4', 'debian-12'));
-  await page.selectOption('#f-disk', 'DATA-4');
-  await page.locator('#problems', { hasText: /specified disk "DATA-4", but the record .* selects "SPARE-4"/ }).waitFor();
-  assert.ok(await page.isDisabled('dialog [data-confirm]'));
+  assert.ok(await page.isDisabled('#f-disk'));
+  assert.match(await page.innerText('#sources'), /From the machine record: disk/);
 });
 
 test('an install is created without an approval, and approved later by serial number', async (t) => {

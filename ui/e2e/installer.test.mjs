@@ -201,7 +201,7 @@ test('machines that an installer wrote are reinstalled in a rollout, which needs
   assert.equal(await page.inputValue('#f-image'), 'profile pve');
   await page.getByLabel('Machines at a time').fill('1');
   await sees(page, 'dialog .notice', 'any contents');
-  await page.getByLabel('whatever they now hold').check();
+  await page.check('#any-contents');
   await page.waitForSelector('dialog .review-rows[aria-busy=false]');
   await look(page, 'rollout');
   await approveReview(page);

@@ -134,7 +134,9 @@ test('a relayed network is added from its notice, allows another relay, and is r
   await save(page);
   assert.deepEqual(await stored(node, '10.9.0.0/24'), { range: '10.9.0.100-10.9.0.199', router: '10.9.0.1', relays: '10.9.0.1,10.9.0.2' });
 
+  await node.api('networks/10.9.0.0/24', { reset: ['relays'] }, 'PATCH');
   await page.click('.subnets a:text-is("10.9.0.0/24")');
+  await sees(page, '#page', 'any in a relayed network');
   await page.click('text=Remove…');
   await sees(page, '.subnet-preview', 'will stop responding');
   await save(page);

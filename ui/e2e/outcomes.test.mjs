@@ -110,14 +110,18 @@ test('a save whose response is lost, that never arrives, or whose preset was del
   await node.api('presets/web', undefined, 'DELETE');
   await page.click('dialog [type=submit]');
   await sees(page, 'dialog', 'deleted the preset web');
+  await page.click('dialog footer button:text-is("Cancel")');
 
+  await node.api('presets/web', { disk: 'ssd' }, 'PUT');
+  await page.click('[aria-label="Edit web"]');
+  await page.check('#f-fast_boot');
   const link = await dropResponses(page, 'presets/web', false);
   await page.click('dialog [type=submit]');
   await page.waitForSelector('dialog .result-unknown');
   await page.click('dialog footer button:text-is("Cancel")');
   await link.reconnect();
   await sees(page, '#banner', 'The request did not arrive');
-  assert.deepEqual((await node.api('presets')).presets, []);
+  assert.equal((await node.api('presets/web')).fast_boot, undefined);
   await page.click('#banner button:text-is("Dismiss")');
   await page.waitForSelector('#banner :text("did not arrive")', { state: 'detached' });
 });

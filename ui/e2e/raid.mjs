@@ -142,6 +142,7 @@ async function createAndLoseADrive(anna, ben) {
   await press(anna, 'Read from BMC');
   await sees(anna, '.raid tr.failing', /(Bay|Drive) 1.*SIMR\d+B.*Failed/);
   await sees(anna, '.raid tr.failing', 'Degraded');
+  assert.doesNotMatch(await anna.innerText('.raid'), /\b0 B\b/);
   await look(anna, 'failed-drive');
   await setFaults(other, 'storage-fails');
   await press(anna, 'Read from BMC');

@@ -63,7 +63,7 @@ test('a repair keeps what the task may erase, and takes no settings from the def
   const page = await visit(t, node, '#/m/m-2');
   await act(page, 'approve');
   await page.click('dialog [data-repair=ssh_keys]');
-  await page.waitForSelector('dialog:has-text("It had no preset")');
+  await page.waitForSelector('dialog:has-text("copied from the waiting task")');
   const planned = page.waitForResponse((r) => r.url().endsWith('/batches/plan') && r.request().postDataJSON().settings.ssh_keys);
   await page.fill('#f-ssh_keys', key);
   const response = await planned, request = response.request().postDataJSON();

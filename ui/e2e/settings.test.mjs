@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
+import { discardDialog } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 
@@ -160,7 +161,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
   await page.fill('#f-url', 'https://other.example/');
   await confirm();
   await sees('#w-name', 'already exists');
-  await escape();
+  await discardDialog(page);
 
   await choose('chat', 'Select events…');
   await page.check('[name=scope][value=all]');
@@ -182,6 +183,8 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await page.keyboard.type('ks.cfg');
   await page.fill('.answer-file textarea', 'hostname {{name}}');
   await confirm();
+  await sees('dialog', 'answer file ks.cfg has no effect');
+  await escape();
   await sees('tr:has-text("tool")', 'may erase');
   const first = await node.api('profiles/tool');
   assert.equal(first.kernel.name, 'vmlinuz__1_');
@@ -192,11 +195,10 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await page.setInputFiles('#f-initrds', file('a.img', 'the new first'));
   await page.fill('#f-args', 'inst.ks={{answers}}ks.cfg');
   await looksRight('change-profile');
-  await node.api('profiles', { name: 'tool', replace: true, kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds });
-  await confirm();
-  await sees('dialog .note.bad', 'Another user changed the profile tool');
+  await node.api('profiles', { name: 'tool', replace: true, kind: 'kernel', text: 'by another admin', kernel: first.kernel, initrds: first.initrds, answers: first.answers });
   await confirm();
   await closed();
+  assert.equal((await node.api('profiles/tool')).text, 'by another admin');
   const second = await node.api('profiles/tool');
   assert.deepEqual([second.kernel, second.answers], [first.kernel, [{ name: 'ks.cfg', text: 'hostname {{name}}' }]]);
   assert.deepEqual(second.initrds.map((f) => [f.name, f.size_bytes]), [['a.img', 13], ['b.img', 6]]);

@@ -1,7 +1,7 @@
 // User data is edited as plain text parts, and a form starts from the settings that its button promises.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { act, approveReview } from './act.mjs';
+import { act, approveReview, discardDialog } from './act.mjs';
 import { launch } from './browser.mjs';
 import { key } from './mixed_rack.mjs';
 import { startNode } from './node.mjs';
@@ -49,6 +49,8 @@ async function shownParts(page) {
   await page.waitForSelector('#f-user_data');
   return page.$$eval('.user-data-part textarea', (all) => all.map((el) => el.value));
 }
+
+const showsNames = (page, names) => page.waitForFunction((want) => document.querySelector('#f-names').value === want, names);
 
 async function addPart(page, text) {
   await page.click('[data-do=add-part]');
@@ -116,7 +118,7 @@ test('parts that conflict block the review, and survive a change of the preset a
   await page.waitForSelector('#w-user_data:has-text("timezone")');
   assert.ok(await page.isDisabled('dialog [data-confirm]'));
   await node.savePreset({ user_data: site, names: 'web-{1..9}' });
-  await page.waitForSelector('#f-names[placeholder="web-{1..9}"]');
+  await showsNames(page, 'web-{1..9}');
   await page.keyboard.press('Escape');
   await page.click('text=Keep editing');
   assert.deepEqual(await shownParts(page), [site, conflicting]);
@@ -142,18 +144,18 @@ for (const { name, button, theirs, mine, typed } of [
   { name: 'user_data', button: 'Save to preset web', theirs: script, mine: role, typed: role },
   { name: 'ssh_keys', button: 'Save keys to preset web', theirs: [colleaguesKey], mine: [`${key} mine`], typed: `${key} mine` },
 ]) {
-  test(`a review overwrites another user’s ${name} in the preset only when it is saved again`, async (t) => {
+  test(`a review overwrites another user’s ${name} in the preset only when that is chosen`, async (t) => {
     const node = await startWithPreset([{ text: site }]), page = await visit(t, node, 'm/m-1');
     await act(page, 'install');
     await page.fill(`#f-${name}`, typed);
     await page.waitForSelector(reviewed);
     await node.savePreset({ user_data: site, names: 'web-{1..9}', [name]: theirs });
-    await page.waitForSelector('#f-names[placeholder="web-{1..9}"]');
+    await showsNames(page, 'web-{1..9}');
     await page.waitForSelector('dialog [data-machine=m-1]:has-text("web-1")');
     await page.click(`text=${button}`);
-    await page.waitForSelector('dialog .note.bad:has-text("Another user changed the")');
+    await page.check('.conflict [value=mine]');
     assert.deepEqual((await node.api('presets/web'))[name], theirs);
-    await page.click(`text=${button}`);
+    await page.click('[data-do=merge]');
     await page.waitForSelector(`text=${button}`, { state: 'hidden' });
     const saved = await node.api('presets/web');
     assert.deepEqual([saved[name], saved.names], [mine, 'web-{1..9}']);
@@ -205,7 +207,7 @@ test('New install says that it knows no such name, and an import offers the inst
   await page.keyboard.press('Enter');
   await page.waitForSelector('dialog .note.bad:has-text("No machine has the name or serial number “lba-1”")');
   await shoot(page, 'new-install', 'dialog');
-  await page.keyboard.press('Escape');
+  await discardDialog(page);
 
   const list = 'name,mac\nnew-1,52:54:00:aa:00:01\nnew-2,52:54:00:aa:00:02\nnew-3,wrong\n';
   await page.setInputFiles('#file', { name: 'hosts.csv', mimeType: 'text/csv', buffer: Buffer.from(list) });

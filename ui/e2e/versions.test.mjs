@@ -1,8 +1,10 @@
 // Forms that replace an object, while another user changes it. LPMOS_SHOTS names a directory for pictures.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { act } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
+import { shoot } from './shoot.mjs';
 
 const errors = [];
 let browser;
@@ -33,15 +35,7 @@ async function overtake(page, path, change) {
   });
 }
 
-async function sees(page, words, picture) {
-  await page.waitForSelector(`dialog :text(${JSON.stringify(words)})`);
-  if (!picture || !process.env.LPMOS_SHOTS) return;
-  for (const width of [390, 1280]) {
-    await page.setViewportSize({ width, height: 900 });
-    await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/versions-${picture}-${width}.png` });
-  }
-}
-
+const sees = (page, words) => page.waitForSelector(`dialog :text(${JSON.stringify(words)})`);
 const save = (page) => page.click('dialog button[type=submit].primary');
 const closed = (page) => page.waitForSelector('dialog', { state: 'detached' });
 
@@ -54,25 +48,50 @@ test('Change URL does not bring back a deleted webhook', async (t) => {
   await page.fill('#f-url', 'https://chat.example/b');
   await node.api('webhooks/chat', undefined, 'DELETE');
   await save(page);
-  await sees(page, 'Another user deleted the webhook chat', 'webhook');
-  const refused = page.waitForResponse('**/webhooks/chat');
+  await sees(page, 'Another user deleted the webhook chat');
+  const looked = page.waitForResponse('**/webhooks');
   await save(page);
-  assert.equal((await refused).status(), 412);
+  await looked;
+  await page.waitForSelector('dialog button[type=submit]:enabled');
   assert.deepEqual((await node.api('webhooks')).webhooks, []);
 });
 
-test('the preset form overwrites a change only when it is saved again', async (t) => {
+for (const [choice, disk] of [['mine', 'nvme'], ['theirs', 'ssd']]) {
+  test(`the preset form merges a change, and keeps ${choice} where both have changed a field`, async (t) => {
+    const node = await startNode({ machines: 1 });
+    await node.api('presets/web', { disk: 'hdd', network: { vlan: 7 } }, 'PUT');
+    const page = await visit(t, node, 'presets');
+    await page.click('[aria-label="Edit web"]');
+    await page.fill('#f-disk', 'nvme');
+    await page.check('#f-fast_boot');
+    await overtake(page, 'presets/web', () => node.api('presets/web', { disk: 'ssd', names: 'web-{1..9}' }, 'PUT'));
+    await page.dblclick('dialog button[type=submit].primary');
+    await sees(page, 'Another user changed the preset web');
+    await shoot(page, 'conflict', '.conflict');
+    assert.deepEqual(await page.locator('.conflict pre').allInnerTexts(), ['nvme', 'ssd']);
+    await page.click('[data-do=merge]'); // nothing is chosen yet
+    assert.equal((await node.api('presets/web')).fast_boot, undefined);
+    await page.check(`.conflict [value=${choice}]`);
+    await page.click('[data-do=merge]');
+    await page.waitForSelector('dialog:has-text("Edit preset")', { state: 'detached' });
+    const saved = await node.api('presets/web');
+    assert.deepEqual([saved.disk, saved.names, saved.fast_boot, saved.network], [disk, 'web-{1..9}', true, undefined]);
+  });
+}
+
+test('the record form asks only about a label that both have changed', async (t) => {
   const node = await startNode({ machines: 1 });
-  await node.api('presets/web', { disk: 'hdd' }, 'PUT');
-  const page = await visit(t, node, 'presets');
-  await page.click('[aria-label="Edit web"]');
-  await overtake(page, 'presets/web', () => node.api('presets/web', { disk: 'ssd' }, 'PUT'));
+  await node.api('machines/m-1', { labels: { rack: 'r1', role: 'web' } }, 'PUT');
+  const page = await visit(t, node, 'm/m-1');
+  await act(page, 'edit');
+  await page.fill('#f-labels', 'rack=r2\nrole=db');
+  await node.api('machines/m-1', { note: 'theirs', labels: { rack: 'r3' } }, 'PUT');
   await save(page);
-  await sees(page, 'Another user changed the preset web', 'preset');
-  assert.equal((await node.api('presets/web')).disk, 'ssd');
-  await save(page);
+  await page.check('.conflict [value=theirs]');
+  await page.click('[data-do=merge]');
   await closed(page);
-  assert.equal((await node.api('presets/web')).disk, 'hdd');
+  const { labels, note } = await node.api('machines/m-1');
+  assert.deepEqual([labels, note], [{ rack: 'r3', role: 'db' }, 'theirs']);
 });
 
 test('Make default keeps a change that was made at the same time', async (t) => {

@@ -2,6 +2,7 @@
 // Most dialogs and pages are fetched when first used.
 
 import { notePainted, pinOnInput, Socket, Store } from './client/feed.js';
+import { ignoreDoubleClicks } from './shell/clicks.js';
 import { Header } from './shell/header.js';
 import { listenForKeys } from './shell/keys.js';
 import { List } from './list/list.js';
@@ -126,6 +127,7 @@ export class App {
 
 const app = new App();
 pinOnInput();
+ignoreDoubleClicks();
 listenForKeys(app);
 announceNews(app);
 reportOutcomes(app.header);

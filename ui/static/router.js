@@ -2,6 +2,7 @@
 // #/PLACE/ID/TAB one of its tabs.
 
 import { $ } from './list/columns.js';
+import { discardEdits, hasUnsaved } from './lib/typed.js';
 
 /** For each place: its module, its entry in the navigation, and its title unless the page has one. */
 const places = new Map([
@@ -38,7 +39,21 @@ export class Router {
     this.app = app;
     history.scrollRestoration = 'manual';
     // Opening a login link in this tab changes nothing but the hash.
-    addEventListener('hashchange', () => { if (location.hash.startsWith('#login=')) location.reload(); else this.route(); });
+    addEventListener('hashchange', (e) => {
+      if (location.hash.startsWith('#login=')) location.reload();
+      else if (hasUnsaved($('page'))) this.#askToLeave(e.oldURL);
+      else this.route();
+    });
+  }
+
+  /** Stays on the page until the user agrees to lose its edits. @param {string} url the page's */
+  async #askToLeave(url) {
+    const wanted = location.href;
+    history.replaceState(null, '', url);
+    const dialogs = await this.app.load('lib/dialogs');
+    if (!await dialogs?.askToDiscard()) return;
+    discardEdits($('page'));
+    location.replace(wanted);
   }
 
   /** @returns {string} */

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
@@ -28,9 +29,10 @@ func TestBIOSSettingsInTheBrowser(t *testing.T) {
 	}
 	ctx := t.Context()
 	check(c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: "127.0.0.1/32", User: new("root"), Password: new(loopbackPassword)}))
-	for i, vendor := range []string{bmcsim.Dell, "", bmcsim.Dell} {
+	for i, vendor := range []string{bmcsim.Dell, "", bmcsim.Dell, bmcsim.Dell, bmcsim.Dell} {
 		name, mac := fmt.Sprint("web-", i+1), fmt.Sprint("52:54:00:00:09:0", i+1)
-		b := bmcsim.New(bmcsim.Config{Host: &bmcsim.IdleHost{}, User: "root", Password: loopbackPassword, Vendor: vendor, MACs: []string{mac}})
+		b := bmcsim.New(bmcsim.Config{Host: &bmcsim.IdleHost{}, User: "root", Password: loopbackPassword, Vendor: vendor, MACs: []string{mac},
+			BIOSVersion: map[string]string{"web-3": "2.7"}[name]})
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		check(listener, err)
 		go func() { _ = b.ServeRedfish(ctx, listener) }()
@@ -44,5 +46,15 @@ func TestBIOSSettingsInTheBrowser(t *testing.T) {
 	browser := browserScript(t, "bios.mjs", client.LoginLink(dashboard, code.Code), filepath.Join(repository(t), "build/screenshots"))
 	if out, err := browser.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, name := range []string{"web-4", "web-5"} {
+		bios, err := c.BIOS(ctx, name)
+		check(bios, err)
+		isChanged := func(s types.BIOSSetting) bool {
+			return s.Name == "AssetTag" && s.Pending != nil && *s.Pending == "rack-7"
+		}
+		if !slices.ContainsFunc(bios.Settings, isChanged) {
+			t.Errorf("%s lacks the change of the selection", name)
+		}
 	}
 }

@@ -32,7 +32,8 @@ var routesWithRareMoves = []string{
 // routesWithoutMoves has every other route that is not a GET, by the reason why the mixed sequences need not reach it.
 var routesWithoutMoves = map[string][]string{
 	"it only reads, reviews or converts": {
-		"POST /plan", "POST /batches/plan", "POST /batches/settings", "POST /raid-changes/plan", "POST /pools/{name}/check",
+		"POST /plan", "POST /batches/plan", "POST /batches/settings", "POST /batches/form",
+		"POST /raid-changes/plan", "POST /pools/{name}/check",
 		"POST /machines/lookup", "POST /machines/{id}/recording", "POST /machines/{id}/recovery-keys",
 		"POST /bios-comparisons", "POST /firmware-comparisons", "POST /checks/csv", "POST /checks/table",
 		"POST /catalog/check", "POST /catalog/choose", "POST /user-data/combine", "POST /user-data/split", "POST /backup/encrypted",

@@ -76,6 +76,7 @@ func (f firmware) view() types.BIOS {
 		a := f.registry[name]
 		setting := types.BIOSSetting{Name: name, Value: f.masked(name, f.Current[name]),
 			Description: a.DisplayName, Allowed: a.Allowed, Range: rangeOf(a), ReadOnly: a.ReadOnly}
+		setting.Secret = f.setsSecret(name, "")
 		if value, isPending := f.Pending[name]; isPending {
 			setting.Pending = new(f.masked(name, value))
 		}

@@ -128,7 +128,7 @@ func (f firmware) noteOf(p *plan, r types.BIOSRequest) fleet.NoteBIOSChange {
 	}
 	for _, c := range p.Changes {
 		if c.State != types.BIOSUnchanged {
-			job.Items = append(job.Items, fleet.BIOSItem(c))
+			job.Items = append(job.Items, fleet.BIOSItem{Name: c.Name, Old: c.Old, New: c.New, State: c.State, OneTime: c.OneTime})
 		}
 		if c.State != types.BIOSPlanned {
 			continue

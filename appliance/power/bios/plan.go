@@ -15,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -92,6 +93,13 @@ func (f firmware) ownPending() map[string]string {
 	return own
 }
 
+func lossRefusal(m *fleet.Machine, name, warning string) error {
+	reason := fmt.Sprintf("machine %s: the machine may hold data, and its BMC warns about %s: %q", m.Name, name, plain.Cut(warning))
+	p := types.NewProblem(http.StatusConflict, reason+"; to accept the loss, repeat the change with lpmos machine bios --erase-data")
+	p.Kind, p.Reason = types.ErrorBIOSLosesData, reason
+	return p
+}
+
 // addOwnPending adds those that the plan does not change. The next boot applies them too, so the new job has to
 // follow them.
 func (f firmware) addOwnPending(p *plan) error {
@@ -118,7 +126,10 @@ func (f firmware) addChange(p *plan, name, text string, acceptsLoss bool) error 
 	}
 	c := types.BIOSChange{Name: name, Old: f.masked(name, f.Current[name]), New: bmc.BIOSText(value)}
 	c.OneTime = f.IsAction(name) || f.registry[name].WriteOnly
-	_, isPending := f.Pending[name]
+	pending, isPending := f.Pending[name]
+	if text := f.masked(name, pending); isPending && text != c.New {
+		c.Replaces = &text
+	}
 	switch {
 	case c.Old == c.New && !isPending:
 		c.State = types.BIOSUnchanged
@@ -128,8 +139,7 @@ func (f firmware) addChange(p *plan, name, text string, acceptsLoss bool) error 
 		return refuse(m, http.StatusConflict, "%s affects the TPM, which could lock the machine's encrypted disks; "+
 			"make sure that you have the recovery key, and use the BIOS setup", name)
 	case c.Old != c.New && !acceptsLoss && warnsOfLostData(f.registry[name].WarningText) && mayHoldData(m):
-		return refuse(m, http.StatusConflict, "the machine may hold data, and its BMC warns about %s: %q; "+
-			"to accept the loss, repeat the change with lpmos machine bios --erase-data", name, plain.Cut(f.registry[name].WarningText))
+		return lossRefusal(m, name, f.registry[name].WarningText)
 	case isPending && !f.replacesPending(c) && !f.mayLackJob():
 		c.State = types.BIOSPending
 	default:

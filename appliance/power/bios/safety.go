@@ -105,5 +105,8 @@ func mayHoldData(m *fleet.Machine) bool {
 }
 
 func anyDisk(m *fleet.Machine, matches func(wire.Contents) bool) bool {
-	return m.Inventory != nil && slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return matches(d.Contents) })
+	return m.Inventory != nil && slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
+		isVirtualMedia := planning.Remote(d) && !planning.Networked(d)
+		return !isVirtualMedia && matches(d.Contents)
+	})
 }

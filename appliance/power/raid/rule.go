@@ -43,6 +43,10 @@ func parseRequest(level, drives string) (*request, error) {
 	if r.count == 0 && r.level == "1" {
 		r.count = 2
 	}
+	if len(r.serials) == 1 && !driveCounts[r.level].allows(1) {
+		return nil, refusal.Field("drives", "%q is no rule, and as a serial number it is too few for RAID %s, which needs %s; %s",
+			drives, r.level, driveCounts[r.level].words, drivesHelp)
+	}
 	if r.count > 0 && !driveCounts[r.level].allows(r.count) {
 		return nil, refusal.Field("drives", "RAID %s needs %s, not %d; %s",
 			r.level, driveCounts[r.level].words, r.count, drivesHelp)

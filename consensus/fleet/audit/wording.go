@@ -199,7 +199,7 @@ var CurrentWording = Wording{
 		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which does not erase disks][disks| and approved erasing {disks:disks}[needs_second|; a second approver is required][!needs_second| ({approvers:and})]][over_cap|; the approval cap was overridden][power|; {power:word}][token_owner|; the token belongs to {token_owner}]",
 		"boot.approval_confirmed":   "the agent verified {disks:disks} against the advance approval (plan {shown:short})",
 		"boot.started":              "booting into profile {profile}, as requested by {requester:who}[disks|, which may erase {disks:disks} now]",
-		"boot.came_up":              "the OS from profile {profile} reported its first boot as {hostname:quoted or none}[name_of|; machine {name_of} already has that name, so this machine was not renamed]",
+		"boot.came_up":              "the OS from profile {profile} reported its first boot[hostname| as {hostname:quoted}][name_of|; machine {name_of} already has that name, so this machine was not renamed]",
 		"boot.rescanned":            "the agent rescanned the hardware, as requested by {requester:who}",
 		"boot.cancelled":            "{by} cancelled the one-time boot into {profile}",
 		"boot.abandoned":            "{by} abandoned the install from profile {profile}",

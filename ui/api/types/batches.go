@@ -134,6 +134,7 @@ type ReviewRow struct {
 	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
 	WillNotBoot  bool           `json:"will_not_boot,omitempty" doc:"Whether the boot check found that the OS will not boot or have no network. The reason is in the concerns field"`
 	WillFail     []string       `json:"will_fail,omitempty" doc:"Reasons this install is known to fail: the OS will not boot, cloud-init will discard user data, or nobody could log in. An approval is refused unless it sets allow_lockout"`
+	Consequences []string       `json:"consequences,omitempty" doc:"What allow_lockout accepts, in a few words each, such as: nobody will be able to log in"`
 	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Suggested flags for lpmos image prepare, to fix the image problems reported for this machine"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`

@@ -26,6 +26,7 @@ type BIOSSetting struct {
 	Allowed     []string `json:"allowed,omitempty"`
 	Range       string   `json:"range,omitempty" doc:"Limits of a number, such as 1 to 4094"`
 	ReadOnly    bool     `json:"read_only,omitempty" doc:"Changing another setting may make it writable"`
+	Secret      bool     `json:"secret,omitempty" doc:"It is a password or another secret, which LPMOS does not change"`
 }
 
 // The states of a BIOSChange.
@@ -108,7 +109,8 @@ type BIOSChange struct {
 	New   string `json:"new"`
 	State string `json:"state" doc:"unchanged, planned (dry run), pending (until the next boot), applied (read back), sent (a one-time action that is no longer pending) or ignored (accepted, but neither current nor pending)"`
 
-	OneTime bool `json:"one_time,omitempty" doc:"The setting is an action, so the firmware does not keep its value"`
+	Replaces *string `json:"replaces,omitempty" doc:"Another value that was pending, and that this change replaces"`
+	OneTime  bool    `json:"one_time,omitempty" doc:"The setting is an action, so the firmware does not keep its value"`
 }
 
 // BIOSComparison lists the settings or firmware versions that differ between machines of the same model.

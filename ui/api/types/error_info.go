@@ -15,6 +15,8 @@ const (
 	ErrorPoolBusy         = "pool_busy"         // the pool has enough suitable machines, but too few are free
 	ErrorPoolTooSmall     = "pool_too_small"    // the pool has too few suitable machines, even counting those in use
 	ErrorPowerInProgress  = "power_in_progress" // a BIOS change has to wait for a power action
+	ErrorBIOSLosesData    = "bios_loses_data"   // a BIOS change needs erase_data
 
 	ErrorReplacesAddresses = "replaces_addresses" // an address pattern needs a confirmation
+	ErrorAssignmentChanged = "assignment_changed" // an address pattern no longer gives what was reviewed
 )

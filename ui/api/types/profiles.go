@@ -32,6 +32,7 @@ type Profile struct {
 	BuiltIn   bool                `json:"built_in" doc:"Whether the profile is built in. Built-in profiles exist on every node and cannot be removed"`
 	Erases    bool                `json:"erases"`
 	Arch      string              `json:"arch,omitempty" doc:"CPU architecture of its kernel or UEFI program, such as amd64. Omitted if unknown"`
+	Warnings  []string            `json:"warnings,omitempty" doc:"Answer files that its installer never gets. Only returned when the profile is saved"`
 	Reports   bool                `json:"reports,omitempty" doc:"Whether its templates have the installed OS report its first boot"`
 	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"Kernel file. File digests grant download access, so they are only returned to operators, for a single profile"`
 	Initrds   []fleet.ProfileFile `json:"initrds,omitempty"`

@@ -52,7 +52,7 @@ func PendingBIOSText(m *fleet.Machine) string {
 // BIOSChanges returns a copy of a job's settings.
 func BIOSChanges(j *fleet.BIOSJob) (changes []types.BIOSChange) {
 	for _, item := range j.Items {
-		changes = append(changes, types.BIOSChange(item))
+		changes = append(changes, types.BIOSChange{Name: item.Name, Old: item.Old, New: item.New, State: item.State, OneTime: item.OneTime})
 	}
 	return changes
 }

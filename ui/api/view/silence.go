@@ -51,6 +51,12 @@ func (l Presenter) MachineStall(m *fleet.Machine, t *fleet.Task) *types.Stall {
 	if stall != nil && stall.ID == diskLoop && !showsSignsOfOS(m) { // nothing was expected to boot
 		return nil
 	}
+	if stall != nil && stall.ID == diskLoop && t.InstallerRuns() {
+		failed := *stall
+		failed.Text = "the installer left no OS that boots; " + stall.Text
+		failed.Hint = "look for its error on the console, then cancel the task and install again"
+		return &failed
+	}
 	if IsMissingReport(stall) && m.Installed != nil && m.Installed.SilenceAccepted {
 		return nil
 	}

@@ -1,7 +1,7 @@
 // @ts-check
 // Sets labels and addresses on many machines. The node expands the patterns, and this shows its assignment.
 
-import { api } from '../client/api.js';
+import { api, Refused } from '../client/api.js';
 import { machines, showRefusals, someOf } from './actions.js';
 import { ask } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
@@ -18,17 +18,27 @@ function assignmentRow(o) {
     o.warnings?.map((warning) => h('div.hint', null, `Warning: ${warning}.`)))];
 }
 
-/** @param {object} request @param {API.Outcomes} plan */
-function confirmAssignment(request, plan) {
+/** @param {object} request @param {API.Outcomes} plan @param {boolean} [isAgain] the one that was shown before is outdated */
+function confirmAssignment(request, plan, isAgain) {
   const changed = plan.machines.filter((o) => o.result === 'changed').length;
   const replaced = plan.machines.filter((o) => o.replaces).length;
   ask('assign', {
     title: `Assign addresses to ${machines(changed)}?`, wide: true,
     button: replaced ? 'Replace addresses' : 'Assign addresses', danger: replaced > 0,
     says: replaced > 0 && `This replaces existing addresses on ${machines(replaced)}.`,
-    body: [h('dl.facts.refusals', { tabIndex: 0 }, plan.machines.map(assignmentRow))],
-    run: () => api.actOnMachines({ ...request, assignment: plan.assignment }),
-    done: (answer) => showRefusals(answer.machines),
+    body: [isAgain && h('p.note', { role: 'alert' }, 'Nothing was saved, because the assignment has changed. This is the new one.'),
+      h('dl.facts.refusals', { tabIndex: 0 }, plan.machines.map(assignmentRow))],
+    async run() {
+      try {
+        const answer = await api.actOnMachines({ ...request, assignment: plan.assignment });
+        return () => showRefusals(answer.machines);
+      } catch (e) {
+        if (!(e instanceof Refused) || e.problem?.kind !== 'assignment_changed') throw e;
+        const next = await api.actOnMachines({ ...request, dry_run: true });
+        return () => confirmAssignment(request, next, true);
+      }
+    },
+    done: (nextDialog) => nextDialog(),
   });
 }
 

@@ -4,7 +4,7 @@
 
 import { machines, showRefusals, someOf } from './actions.js';
 import { ReviewGroups } from './groups.js';
-import { Ticks } from './ticks.js';
+import { canTick, Ticks } from './ticks.js';
 import { Refused } from '../client/api.js';
 import { follow } from '../client/follow.js';
 import { sentence } from '../erase/words.js';
@@ -13,7 +13,6 @@ import { showError } from '../lib/fields.js';
 import { h, keep } from '../lib/html.js';
 import { facts, openWith } from '../lib/sheet.js';
 import { plural, span, when } from '../lib/text.js';
-import { guardUnsavedText } from '../lib/unsaved.js';
 import { heldText, holderName } from '../pools/words.js';
 import { AnyContents } from '../review/any_contents.js';
 import { SecondPerson } from '../review/approval.js';
@@ -21,7 +20,9 @@ import { Confirmation } from '../review/confirmation.js';
 import { inFormWords } from '../review/form_words.js';
 import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
+import { FailureOverride } from '../review/override.js';
 import { countAtRisk, losses } from '../review/plans.js';
+import { powerOnOffer } from '../review/power_on.js';
 import { prepareAdvice, prepareNote } from '../review/prepare.js';
 import { raidChange, volumeOffer } from '../review/raid.js';
 import { leaveOutButtons, refusedSettings } from '../review/refused_settings.js';
@@ -72,6 +73,7 @@ class ReviewDialog {
   repair = h('div');
   volumes = h('div');
   removals = h('div');
+  powerOn = h('div');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
@@ -110,14 +112,15 @@ class ReviewDialog {
       this.confirmation.clear();
       this.paint();
     });
+    this.override = new FailureOverride(() => this.paintFooter());
     const onlink = () => this.paint();
     app.socket.addEventListener('link', onlink);
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     const standing = subject.kind === 'pool' && h('p.note.info', null, h('b', null, 'This is a standing approval. '), standingApproval);
     this.dialog = show({
       title: subject.title, cancel: 'Close',
-      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.volumes, this.prepare, this.groups.summary, this.notices.warnings,
-        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el],
+      body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.volumes, this.powerOn, this.prepare, this.groups.summary, this.notices.warnings,
+        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el, this.override.el],
       [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
       closed: () => {
@@ -128,7 +131,6 @@ class ReviewDialog {
     this.dialog.classList.add('many', 'review');
     this.dialog.classList.toggle('one-machine', Boolean(subject.isOneMachine));
     this.dialog.querySelector('footer')?.before(this.news);
-    guardUnsavedText(this.dialog, () => Boolean(subject.settings?.hasUnsavedText));
     subject.opened?.();
     this.paintFooter();
   }
@@ -185,11 +187,13 @@ class ReviewDialog {
     this.paintNotices();
     this.paintRemovals();
     this.paintRepair();
+    const off = review?.machines.filter((row) => row.awaited?.power_on) ?? [];
+    keep(this.powerOn, off.map((row) => row.machine_id), () => powerOnOffer(off, (request) => this.attempt(request)));
     const notes = commonNotes(review?.machines ?? []);
     const whose = review?.machines.map(({ machine_id, name, settings_hash }) => [machine_id, name, settings_hash]);
     keep(this.shown, [notes, review?.erase, review?.facts, review?.settings, whose], () => review && [
       !this.subject.form && facts([['Method', review.erase], ...review.facts ?? []]),
-      reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(this.subject.settings ? inFormWords(note) : note)}.`))]);
+      reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(inFormWords(note))}.`))]);
     const layouts = review?.storage_layouts ?? [];
     keep(this.layouts, [layouts, whose], () => reviewLayouts(layouts, review?.machines ?? []));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
@@ -267,13 +271,22 @@ class ReviewDialog {
   /** Whether the click gives only the first of two approvals. */
   get isFirstApproval() { return Boolean(this.second && !this.second.first && !this.secondPerson.isLifted(this.second)); }
 
+  /** The node would refuse the approval without this choice, or "" if there is none. */
+  get missingChoice() {
+    if (this.override.isMissing) return 'Correct the settings, or select “Install anyway”.';
+    const needsAnyContents = this.ticks.rows(({ ticked, row }) => ticked && row.any_contents?.required).length > 0;
+    return needsAnyContents && !this.anyContents.box.checked ? 'Select “Erase these disks whatever they now hold” to continue.' : '';
+  }
+
   paintFooter() {
+    this.override.paint(this.ticks.rows((line) => line.ticked));
     const { subject } = this, { plans, confirm, shutdowns } = this.ticks.approval();
     const offline = this.app.why(['pool', 'raid'].includes(subject.kind) ? 'admin' : 'holder');
     const isRefused = Boolean(this.secondPerson.refusal(this.second));
     const cannotSend = offline || subject.missing?.();
-    const why = cannotSend || (isRefused && (this.second?.first ? 'Waiting for a second approver.' : 'Sign in with your own account to approve.'));
-    const idle = this.groups.cards.size ? 'Select a machine to continue.' : '';
+    const why = cannotSend || this.missingChoice || (isRefused && (this.second?.first ? 'Waiting for a second approver.' : 'Sign in with your own account to approve.'));
+    const hasChoice = this.ticks.rows(({ row }) => canTick(row) && !row.will_fail).length > 0;
+    const idle = this.groups.cards.size ? (hasChoice ? 'Select a machine to continue.' : 'Correct the problem above to continue.') : '';
     if (why || !plans.length) this.confirmation.say(why || idle);
     else this.askToConfirm(confirm);
     const stale = this.failed || this.edits !== this.answered;
@@ -289,7 +302,7 @@ class ReviewDialog {
     // A first approval starts nothing. Only machines without a plan are rebooted at once, to report their disks.
     const reboots = this.isFirstApproval ? plans.filter((plan) => plan.power === 'restart' && !plan.plan_hash).length : shutdowns;
     this.go.textContent = reboots ? `${label} (reboots ${machines(reboots)})` : label;
-    this.go.disabled = isBlocked || isRefused || !this.confirmation.isGiven;
+    this.go.disabled = isBlocked || isRefused || Boolean(this.missingChoice) || !this.confirmation.isGiven;
   }
 
   get approveLabel() {
@@ -340,6 +353,7 @@ class ReviewDialog {
       await request();
     } catch (e) {
       this.confirmation.clear();
+      if (e instanceof Refused) e.message = inFormWords(e.message);
       this.refusal.replaceChildren(errorNote(e));
       this.refusal.scrollIntoView({ block: 'nearest' });
     }
@@ -365,8 +379,9 @@ class ReviewDialog {
     const over_cap = this.secondPerson.isLifted(this.second) || undefined;
     const restart = ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
     const any_contents = this.anyContents.count(ticks.rows((line) => line.ticked)) > 0 || undefined;
+    const allow_lockout = this.override.isGiven || undefined;
     const mayWait = this.isFirstApproval || review.roll || !approval.confirm;
-    const { place, batch, notice } = await this.subject.approve({ ...approval, over_cap, restart, any_contents }, review, this.confirmation.serials);
+    const { place, batch, notice } = await this.subject.approve({ ...approval, over_cap, restart, any_contents, allow_lockout }, review, this.confirmation.serials);
     this.dialog.close();
     if (place) this.app.clearSelection();
     if (place && !this.stays) this.app.go(place);
@@ -374,7 +389,7 @@ class ReviewDialog {
     const sent = (batch?.machines ?? []).filter((item) => ticks.lines.get(item.machine_id)?.ticked);
     showRefusals(sent.map(({ machine_id, name, state, reason }) => {
       const stuck = state === 'waiting' && !mayWait && ticks.lines.get(machine_id)?.row.plan_hash;
-      return { name, problem: stuck || state === 'left_out' ? reason : '' };
+      return { name, problem: stuck || state === 'left_out' ? inFormWords(reason ?? '') : '' };
     }));
   }
 }

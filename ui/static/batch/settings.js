@@ -1,74 +1,58 @@
 // @ts-check
-// The settings of a new batch: a preset or the machines' own, and whatever the reader changes for this batch only.
+// The settings of a new batch. The node says what applies and why, and the request has only what the user changes.
 
-import { api, Refused } from '../client/api.js';
+import { api } from '../client/api.js';
+import { isSame } from '../client/versions.js';
+import { saving, storedIn } from '../lib/conflicts.js';
+import { askToDiscard } from '../lib/dialogs.js';
 import { field, options } from '../lib/fields.js';
-import { h } from '../lib/html.js';
-import { askToDiscard } from '../lib/unsaved.js';
+import { h, keep } from '../lib/html.js';
+import { hasUnsaved, markSaved } from '../lib/typed.js';
 import { firstOS, osChoices, osOf } from '../install/installers.js';
 import { describeNetwork } from '../install/network_form.js';
-import { ownChoice, ownSettingsNote } from '../install/own_settings.js';
-import { SettingsForm } from '../install/settings_form.js';
+import { blanks, SettingsForm } from '../install/settings_form.js';
+import { sourceLines } from '../install/settings_sources.js';
 import { StaticAddress } from '../install/static_address.js';
+import { offerPartUpdates } from '../presets/shared_parts.js';
 
 /** @import * as API from '../types.js' */
+/** @import { Settings } from '../install/settings_form.js' */
 
 /** The network is given as a form or as YAML. @param {string} name */
 const withAlternative = (name) => (name === 'network' ? [name, 'network_config'] : [name]);
 
-/** What a batch was given beside its preset or the machines' own settings. An override without a value switches a setting off. @param {API.FormerSettings} former */
-function typedBefore({ preset, own_settings: isOwn, overrides = [], settings }) {
-  const all = /** @type {Record<string, unknown>} */ (settings);
-  if (!preset && !isOwn) return all;
-  const names = overrides.flatMap(withAlternative);
-  return Object.fromEntries(names.map((name) => [name, all[name]]));
-}
-
-/** @param {Iterable<string>} names @returns {Record<string, undefined>} */
-const blanks = (names) => Object.fromEntries([...names].map((name) => [name, undefined]));
-
-/** What a repair starts from, so that it has no setting that the waiting task lacks. */
-const noSettings = blanks(['disk', 'mirror', 'data', 'erase_others', 'user_data', 'keep_root_size', 'fast_boot',
-  'network', 'network_config', 'names', 'also_disks']);
-
-/** The settings that the review can save to a preset. */
-const savable = /** @type {const} */ ({ ssh_keys: 'SSH keys', user_data: 'user data' });
+/** @typedef {{known: API.InstallForm, presets: API.Preset[], installers: string[]}} Loaded */
 
 export class BatchSettings {
-  /** What the form has started from. @type {import('../install/settings_form.js').Settings} */
+  /** What the node applies unless the request changes it, as the form reads it back. @type {Settings} */
   #base = {};
-  /** The preset that the form was last filled from. */
+  /** The preset that the user has chosen, or "" for the node's choice. */
   #chosen = '';
-  /** The settings that another user has changed in the preset, and the form does not show. @type {Set<string>} */
-  #unseen = new Set();
-  /** The version of the preset that this form has saved. @type {string|undefined} */
-  #savedVersion;
-  /** Whether the form has started from waiting tasks, to which the preset adds nothing but missing SSH keys. */
-  #isRepair = false;
+  /** The source preset's values from before the user began to edit them. @type {Settings} */
+  #beforeEdits = {};
   /** The settings that the user has removed because the installer refuses them. @type {Set<string>} */
   #leftOut = new Set();
 
   /**
-   * @param {API.Store} store @param {string[]} ids the machines
-   * @param {{presets: API.Preset[], own?: API.OwnSettings, machine?: API.Machine, lastTask?: API.Task, former?: API.FormerSettings,
-   *   isRepair?: boolean, installers: string[], profile?: string}} known
-   *   own is set if any of the machines has settings of its own, and machine and lastTask if there is only one.
-   *   profile is the installer that the user has already chosen
+   * @param {API.Store} store @param {() => string[]} ids the machines
+   * @param {Loaded & {machine?: API.Machine, isRepair: boolean}} loaded machine is set if there is only one
    * @param {import('../review/subjects.js').Listeners} on
    */
-  constructor(store, ids, { presets, own, machine, lastTask, former, isRepair = false, installers, profile }, on) {
-    this.#isRepair = isRepair;
-    this.earlierKeys = lastTask?.network_config?.ssh_keys;
-    this.presets = presets;
-    this.own = own;
+  constructor(store, ids, { known, presets, installers, machine, isRepair }, on) {
+    const start = known.start ?? known.settings;
+    this.store = store;
+    this.ids = ids;
     this.on = on;
-    this.ownNote = own && ownSettingsNote(own, ids.flatMap((id) => store.machines.get(id) ?? []));
-    const newestFirst = /** @template {{created_at: string}} T @param {Map<string, T>} all */ (all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
-    this.form = new SettingsForm(osChoices(newestFirst(store.images).map((image) => image.name), installers), machine);
-    this.form.reinstalls = ids.some((id) => store.machines.get(id)?.installed);
-    const lastImage = [lastTask, ...newestFirst(store.batches)].find((work) => store.images.has(work?.image ?? ''))?.image;
-    this.lastOS = firstOS({ profile: installers.find((name) => name === lastTask?.profile) }, { image: lastImage });
-    this.choice = h('select', { oninput: () => this.usePreset(this.choice.value) });
+    this.known = known;
+    this.presets = presets;
+    this.installers = installers;
+    this.#chosen = known.preset ?? '';
+    this.form = new SettingsForm(this.#osChoices(store), machine);
+    this.form.reinstalls = ids().some((id) => store.machines.get(id)?.installed);
+    this.choice = h('select', { oninput: (/** @type {Event} */ e) => {
+      e.stopPropagation(); // nothing has changed yet
+      this.usePreset(this.choice.value);
+    } });
     this.form.image.addEventListener('input', () => this.#restoreLeftOut());
     this.choiceField = field('preset', 'Preset', this.choice);
     this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
@@ -81,34 +65,31 @@ export class BatchSettings {
     this.address = machine && new StaticAddress(machine, on);
     if (this.address) this.form.network.address.parentElement.after(this.address.el);
     this.gist = h('span.soft');
+    this.sources = h('p.soft', { id: 'sources' });
     const oninput = () => {
       this.#paint();
       on.changed();
     };
-    this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted', checked: Boolean(former?.settings.allow_unencrypted) });
+    this.allowUnencrypted = h('input', { type: 'checkbox', id: 'f-allow_unencrypted', checked: Boolean(start.allow_unencrypted) });
     const canEncrypt = [...store.images.values()].some((image) => image.encrypts);
-    const mayBeEncrypted = ids.map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted || (canEncrypt && m?.preset));
+    const mayBeEncrypted = ids().map((id) => store.machines.get(id)).some((m) => m?.encrypted || m?.installed?.encrypted || (canEncrypt && known.own_settings));
     const confirmation = (mayBeEncrypted || this.allowUnencrypted.checked)
       && h('label.check', null, this.allowUnencrypted, 'Allow an unencrypted OS on machines that are encrypted now, or whose preset encrypts');
-    this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear', checked: Boolean(former?.settings.skip_clear) });
+    this.skipClear = h('input', { type: 'checkbox', id: 'f-skip_clear', checked: Boolean(start.skip_clear) });
     const skipClear = (canEncrypt || this.skipClear.checked)
       && h('label.check', null, this.skipClear, 'Do not clear used disks before an encrypted install. Their old data stays readable.');
     this.repairNote = h('p.soft', { hidden: !isRepair }, 'The settings are copied from the waiting task.');
-    this.main = h('div.review-settings', { oninput }, this.choiceField, this.repairNote, this.ownNote, this.form.imageField,
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.repairNote, this.sources, this.form.imageField,
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, skipClear, this.form.otherFields()));
-    this.#list(former?.preset ?? this.#usualChoice);
-    // A waiting task that cannot be replaced joins the batch, but only with its own image.
-    const tasks = ids.map((id) => store.find(id)?.task);
-    const waiting = tasks.every((task) => task?.actions.includes('approve')) ? tasks[0] : undefined;
-    // A finished install has named the machine, which may have been renamed since.
-    const names = lastTask?.status !== 'completed' && lastTask?.network_config?.hostname;
-    const typed = isRepair ? former?.settings : former && typedBefore(former);
-    const blank = isRepair && { ...noSettings, old_data: this.preset?.old_data && 'keep' }; // old_data cannot be switched off
-    this.#fill({ ...blank, ...names && { names }, ...typed, ...firstOS({ profile }, typed, waiting ?? undefined) });
-    if (isRepair && this.preset && !former?.preset) {
-      this.repairNote.append(` It had no preset. This install uses the default preset ${this.preset.name}, but takes only missing SSH keys from it.`);
-    }
+    this.#fill({ ...blanks(Object.keys(known.settings)), ...start });
+    this.#beforeEdits = { ...this.#sourcePreset };
+  }
+
+  /** @param {API.Store} store */
+  #osChoices(store) {
+    const images = [...store.images.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
+    return osChoices(images.map((image) => image.name), this.installers);
   }
 
   /** Takes the reader to the user data, so that it can be corrected. */
@@ -119,103 +100,89 @@ export class BatchSettings {
 
   /** Fills the form from a preset, or from the machines' own settings for "". @param {string} name */
   async usePreset(name) {
-    this.choice.value = this.#chosen;
-    if (this.hasUnsavedText && !await askToDiscard()) return;
+    this.choice.value = this.known.preset ?? '';
+    const dialog = this.main.closest('dialog');
+    if (hasUnsaved(dialog) && !await askToDiscard()) return;
     this.choice.value = name;
     this.choice.focus();
-    this.#unseen.clear();
-    this.#leftOut.clear();
-    this.#isRepair = false;
+    markSaved(dialog);
+    this.#chosen = name;
     this.repairNote.hidden = true;
-    this.#fill();
+    this.#startsOver = true;
+    this.#base = this.form.read(); // only later edits survive the answer
     this.on.changed();
   }
 
-  get preset() { return this.presets.find((p) => p.name === this.choice.value); }
+  /** The next answer replaces the user's edits, because they have chosen another preset. */
+  #startsOver = false;
 
-  /** The chosen preset, or else the one that all machines have their settings from. */
-  get #sourcePreset() { return this.preset ?? this.presets.find((p) => p.name === this.own?.preset); }
+  /** Follows the preset that the user has chosen, and other people's changes. It keeps the user's edits. */
+  async refresh() {
+    const chosen = this.#chosen;
+    /** @type {API.PresetList} */
+    const { presets } = await api.presets();
+    const preset = presets.some((p) => p.name === chosen) ? chosen : undefined; // it may have been deleted
+    /** @type {API.InstallForm} */
+    const known = await api.installForm({ machines: this.ids(), preset });
+    if (chosen !== this.#chosen) return;
+    const images = this.#osChoices(this.store);
+    const stable = (/** @type {API.InstallForm} */ form) => ({ ...form, start: undefined, corrects: undefined });
+    if (!this.#startsOver && isSame([stable(known), presets, images], [stable(this.known), this.presets, this.form.images])) return;
+    const edits = this.#edits(), os = osOf(this.form.image.value);
+    Object.assign(this, { known, presets });
+    this.form.images = images;
+    if (this.#startsOver) {
+      this.#startsOver = false;
+      this.#leftOut.clear();
+      const hasSeveralOSes = known.differing?.some((name) => name === 'image' || name === 'profile');
+      this.#fill({ ...edits, ...hasSeveralOSes ? {} : firstOS(edits, known.settings, os) });
+      this.#beforeEdits = { ...this.#sourcePreset };
+      return;
+    }
+    this.form.userData.keepEditsDuring(() => this.#fill(edits));
+    const edited = Object.entries(this.#beforeEdits).filter(([name]) => name in this.#edits());
+    this.#beforeEdits = { ...this.#sourcePreset, ...blanks(Object.keys(this.#edits())), ...Object.fromEntries(edited) };
+  }
 
-  get hasUnsavedText() { return this.form.hasUnsavedText(this.#base) && this.form.hasUnsavedText(this.#sourcePreset ?? {}); }
+  get #sourcePreset() { return this.presets.find((p) => p.name === this.known.source_preset); }
 
   /** Why the review cannot be approved yet. */
   missing() { return this.address?.isUnsaved ? 'Save the static IP to continue.' : ''; }
 
-  get #usualChoice() { return this.own ? '' : this.presets.find((p) => p.default)?.name ?? ''; }
-
-  /** The preset's name, and the settings that differ from what the form has started from. */
+  /** @returns {{preset?: string, own_settings?: boolean, settings: Settings, without?: string[]}} */
   request() {
-    const settings = { ...this.form.differenceFrom(this.#base), ...this.allowUnencrypted.checked && { allow_unencrypted: true },
-      ...this.skipClear.checked && { skip_clear: true } };
-    const without = [...this.form.switchedOff(this.#base) ?? [], ...this.#edited(settings), ...this.#leftEmpty()];
-    return { preset: this.preset?.name, own_settings: this.own && true, settings, without: without.length ? without : undefined };
+    const { preset, own_settings: isOwn } = this.known, { changed, cleared } = this.form.changesFrom(this.#base);
+    const settings = { ...changed, ...this.allowUnencrypted.checked && { allow_unencrypted: true }, ...this.skipClear.checked && { skip_clear: true } };
+    // A new install would add these to the preset's, but the form shows the preset's values with the user's edits.
+    const replaced = isOwn ? [] : ['user_data', 'network'].filter((name) => name in changed && this.#has(this.#base, name));
+    const leftOut = [...this.#leftOut].filter((name) => !this.#has(this.form.read(), name));
+    const without = [...new Set([...cleared, ...replaced, ...leftOut])];
+    return { preset, own_settings: isOwn, settings, without: without.length ? without : undefined };
   }
 
-  /** The settings that must not be inherited through an empty field: those left out, and the preset's in a repair. */
-  #leftEmpty() {
-    const ofPreset = /** @type {const} */ (['disk', 'names']).filter((name) => this.#isRepair && this.preset?.[name]);
-    return [...ofPreset, ...this.#leftOut].filter((name) => !this.#isShown(name));
-  }
-
-  /** @param {string} name */
-  #isShown(name) {
-    /** @type {Record<string, unknown>} */
-    const shown = this.form.read();
-    return withAlternative(name).some((each) => shown[each]);
-  }
+  /** @param {Record<string, unknown>} settings @param {string} name */
+  #has(settings, name) { return withAlternative(name).some((each) => settings[each]); }
 
   /** Removes a setting, whether it was typed or is inherited. @param {string} name */
   leaveOut(name) {
     this.#leftOut.add(name);
-    this.#fill({ ...this.#typed(), ...blanks(withAlternative(name)) });
+    this.#fill({ ...this.#edits(), ...blanks(withAlternative(name)) });
     this.on.changed();
   }
 
   /** Another image or installer inherits again what the last one refused. */
   #restoreLeftOut() {
     if (!this.#leftOut.size) return;
-    const restored = [...this.#leftOut].filter((name) => !this.#isShown(name)).flatMap(withAlternative);
-    const typed = Object.entries(this.#typed()).filter(([name]) => !restored.includes(name));
+    const restored = [...this.#leftOut].filter((name) => !this.#has(this.form.read(), name)).flatMap(withAlternative);
     this.#leftOut.clear();
-    this.#fill(Object.fromEntries(typed));
+    this.#fill(Object.fromEntries(Object.entries(this.#edits()).filter(([name]) => !restored.includes(name))));
   }
 
-  /** What the reader has changed, for filling the form again. */
-  #typed() {
-    const { settings, without = [] } = this.request();
-    return { ...blanks(without), ...settings, ...settings.network && { network_config: '' } };
-  }
-
-  /**
-   * The node would add these to the preset's, but the form already shows the preset's values with the reader's edits.
-   * @param {import('../install/settings_form.js').Settings} settings @returns {string[]}
-   */
-  #edited({ user_data: userData, network }) {
-    if (this.own) return []; // then the node replaces them
-    const base = this.#base;
-    return [...userData && base.user_data ? ['user_data'] : [], ...network && (base.network || base.network_config) ? ['network'] : []];
-  }
-
-  /** Follows other people's changes of the presets, keeping what the reader has changed. @param {API.Preset[]} presets */
-  take(presets) {
-    if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
-    const typed = this.#typed();
-    const before = this.#sourcePreset;
-    this.presets = presets;
-    this.#list(this.preset?.name ?? this.#usualChoice);
-    this.form.userData.keepEditsDuring(() => this.#fill(typed));
-    this.#noteUnseenChanges(before);
-  }
-
-  /** The next save names the preset's new version, so the node cannot protect these changes. @param {API.Preset} [before] */
-  #noteUnseenChanges(before) {
-    const now = this.#sourcePreset, shown = this.form.read();
-    if (!now || now.version === this.#savedVersion) return;
-    for (const name of /** @type {(keyof typeof savable)[]} */ (Object.keys(savable))) {
-      const stored = JSON.stringify(now[name]);
-      if (stored === JSON.stringify(shown[name])) this.#unseen.delete(name);
-      else if (stored !== JSON.stringify(before?.[name])) this.#unseen.add(name);
-    }
+  /** What the user has changed, for filling the form again. @returns {Settings} */
+  #edits() {
+    const { changed, cleared } = this.form.changesFrom(this.#base);
+    const replaced = [...cleared, ...this.#has(changed, 'network') ? ['network'] : []];
+    return { ...blanks(replaced.flatMap(withAlternative)), ...changed };
   }
 
   /** Has the node combine the parts of the user data, so that the request has what the form shows. */
@@ -224,79 +191,64 @@ export class BatchSettings {
     this.#paint();
   }
 
-  /** @param {string} chosen */
-  #list(chosen) {
-    const none = this.presets.some((p) => p.default) ? [] : [['', 'None']];
-    this.choice.replaceChildren(...options([...this.own ? [ownChoice] : none, ...this.presets.map((p) => [p.name, p.name])]));
-    this.choice.value = chosen;
-    this.choiceField.hidden = !this.presets.length;
-  }
-
-  /** @param {import('../install/settings_form.js').Settings} [typed] */
-  #fill(typed = {}) {
-    const { preset, own, form: { machine } } = this;
-    this.#chosen = this.choice.value;
+  /** @param {Settings} edits */
+  #fill(edits) {
+    const { known, presets } = this;
+    const none = presets.some((p) => p.default) ? [] : [['', 'None']];
+    this.choice.replaceChildren(...options([...known.own_settings ? [['', 'Current settings']] : none, ...presets.map((p) => [p.name, p.name])]));
+    this.choice.value = known.preset ?? '';
+    this.choiceField.hidden = !presets.length;
     this.form.userData.preset = this.#sourcePreset;
-    // A list of disks cannot show a rule, so the rule is its first entry, and a chosen disk is always sent.
-    const noRule = machine?.inventory && { disk: undefined };
-    if (own && !preset) {
-      const differing = own.differing?.filter((name) => !this.#leftOut.has(name));
-      this.#base = this.form.writeOwn({ ...own, differing, settings: { ...own.settings, ...noRule } }, typed);
-      if (noRule) this.form.fallBackTo({ disk: machine.disk || (machine.installed ? undefined : own.settings.disk) });
-    } else {
-      // With own_settings, data disks are erased only if this request says so.
-      this.#base = { ...preset, ...own && { old_data: undefined }, ...noRule };
-      const os = firstOS(typed, this.#base, osOf(this.form.image.value), this.lastOS);
-      this.form.write({ ssh_keys: this.earlierKeys, ...this.#base, ...typed, ...os });
-      const inherited = this.#isRepair ? { disk: undefined, names: undefined } : { disk: preset?.disk };
-      const defaultKeys = this.presets.find((p) => p.default)?.ssh_keys;
-      this.form.fallBackTo({ ssh_keys: defaultKeys, ...this.#base, ...inherited, ...blanks(this.#leftOut), ...machine?.disk && { disk: machine.disk } });
-    }
+    this.#base = this.form.show({ ...known, differing: known.differing?.filter((name) => !this.#leftOut.has(name)) }, edits);
     this.userData.open ||= this.form.userData.value !== '';
-    if (this.ownNote) this.ownNote.hidden = Boolean(preset) || this.#isRepair;
     this.#paint();
   }
 
   #paint() {
-    const { preset } = this, s = this.form.read();
+    const { known } = this, s = this.form.read(), edits = this.#edits();
+    const lines = sourceLines(known, Object.keys(edits));
+    keep(this.sources, lines, () => lines.join(' '));
+    this.sources.hidden = !lines.length;
     this.address?.paint(Boolean(s.network?.static));
-    this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(this.#base.ssh_keys) || Boolean(this.own && !preset);
-    this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
+    this.save.hidden = !edits.ssh_keys || Boolean(known.own_settings && !known.preset);
+    this.save.textContent = known.preset ? `Save keys to preset ${known.preset}` : 'Save keys as the default preset';
     const source = this.#sourcePreset;
-    this.saveUserData.hidden = !source || [undefined, this.#base.user_data, source.user_data].includes(s.user_data);
+    this.saveUserData.hidden = !source || !edits.user_data || s.user_data === source.user_data;
     this.saveUserData.textContent = `Save to preset ${source?.name}`;
-    const namesAndDisk = this.form.machine ? [] : [s.names ?? (!this.#isRepair && preset?.names), `disk: ${s.disk ?? this.form.disk.placeholder}`];
+    const namesAndDisk = this.form.machine ? [] : [s.names, `disk: ${s.disk ?? this.form.disk.placeholder}`];
     this.gist.textContent = [...namesAndDisk, s.erase_others && 'erases the other disks',
       s.also_disks && 'additional installer disks', s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 
-  /**
-   * Refuses once to overwrite a change that the reader has not seen.
-   * @param {Partial<API.Preset>|undefined} preset @param {keyof typeof savable} name @param {unknown} value
-   * @returns {Promise<API.Preset>}
-   */
-  async #saveToPreset(preset, name, value) {
-    if (this.#unseen.delete(name)) {
-      const detail = `Another user changed the ${savable[name]} of preset ${preset?.name} after you opened this review. `
-        + 'Nothing was saved. Save again to overwrite their change.';
-      throw new Refused(412, { detail });
-    }
-    const saved = await api.putPreset({ ...preset, [name]: value });
-    this.#savedVersion = saved.version;
+  /** @param {'ssh_keys'|'user_data'} name @param {unknown} value @returns {Promise<API.Preset>} */
+  async #saveToPreset(name, value) {
+    // Without a version, it is always compared with the stored preset.
+    const save = saving({ noun: 'preset', opened: { [name]: this.#beforeEdits[name] }, read: storedIn('presets') });
+    const saved = await save(this.known.source_preset ?? '', { [name]: value }, (version, fields, stored) => api.putPreset({ ...stored, ...fields }));
+    this.#beforeEdits[name] = saved[name];
     return saved;
   }
 
   async #saveUserData() {
-    const editor = this.form.userData, userData = await editor.combineForPreset();
-    editor.preset = await this.#saveToPreset(this.#sourcePreset, 'user_data', userData);
-    if (userData === await editor.combineForPreset()) editor.write(editor.preset?.user_data ?? ''); // unless it was edited meanwhile
-    this.form.userData.focus(); // the button is about to go
+    const editor = this.form.userData, userData = await editor.combineForPreset(), before = this.#beforeEdits.user_data;
+    const saved = await this.#saveToPreset('user_data', userData);
+    editor.preset = saved;
+    if (userData === await editor.combineForPreset()) { // unless it was edited meanwhile
+      editor.write(saved.user_data ?? '');
+      markSaved(editor.el);
+    }
+    editor.focus(); // the button is about to go
+    offerPartUpdates(saved, before).catch(this.on.failed);
   }
 
   async #saveKeys() {
+    const keys = this.form.read().ssh_keys;
     let name = 'default';
     for (let n = 2; this.presets.some((p) => p.name === name); n++) name = `default-${n}`;
-    await this.#saveToPreset(this.preset ?? { name, default: true }, 'ssh_keys', this.form.read().ssh_keys);
+    /** @type {API.Preset} */
+    const saved = await (this.known.preset ? this.#saveToPreset('ssh_keys', keys) : api.putPreset({ name, default: true, ssh_keys: keys }));
+    if (!isSame(saved.ssh_keys, keys)) this.form.keys.value = saved.ssh_keys?.join('\n') ?? '';
+    markSaved(this.form.keysField);
     this.form.keys.focus(); // the button is about to go
   }
 }

@@ -76,6 +76,8 @@ export class Ticks {
       const sameTask = old && old.row.task_id === row.task_id && old.row.replaces === row.replaces;
       if (sameDisk && sameTask && old.row.plan_hash === row.plan_hash && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
+      // A selected machine has booted, and has nothing to lose. The count of disks still has to be typed again.
+      if (old?.ticked && !old.row.plan_hash && !shutsDown(row) && isSafe(row)) continue;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk || (!line.ticked && hasConcern(old.row))) { // a fix may have ended the concern
@@ -103,11 +105,8 @@ export class Ticks {
         machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...((erasure || used) && { disks }), has_data: has_data || undefined,
         replaces: replaces ?? '',
       }));
-    // Only a row's own checkbox selects an install that is known to fail, so that checkbox is the override.
-    const overrides = this.rows((line) => line.ticked && line.row.will_fail).length > 0;
     return {
       plans, confirm: plans.reduce((sum, plan) => sum + diskCount(plan), 0), shutdowns: plans.filter((plan) => plan.power === 'restart').length,
-      ...(overrides && { allow_lockout: true }),
     };
   }
 }

@@ -4,6 +4,7 @@
 import { api, call, Refused } from '../client/api.js';
 import { command } from '../lib/command.js';
 import { show } from '../lib/dialogs.js';
+import { markSaved } from '../lib/typed.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { parseLabels } from '../lib/labels.js';
@@ -96,6 +97,7 @@ class DiscoveryDialog {
   /** The last step, which leaves nothing to cancel. @param {any[]} content */
   #finish(content) {
     this.#step(content);
+    markSaved(this.#dialog);
     const close = /** @type {HTMLButtonElement} */ (this.#dialog.querySelector('footer button'));
     close.textContent = 'Close';
     close.focus();

@@ -1,7 +1,7 @@
 // The networks in which BMCs may be contacted: a tab of the Network page, for admins.
 
-import { api, Refused } from '../client/api.js';
-import { isVersionConflict } from '../client/versions.js';
+import { api } from '../client/api.js';
+import { saving } from '../lib/conflicts.js';
 import { credentialFields } from './bmc.js';
 import { discoverBMCs } from './discovery.js';
 import { ask } from '../lib/dialogs.js';
@@ -70,17 +70,16 @@ const button = (tag, label, why, onclick) => h(tag, { type: 'button', disabled: 
 function edit(stored) {
   const network = textInput({ value: stored?.network, required: true, placeholder: '10.0.9.0/24' });
   const credential = credentialFields(stored ?? {}, 'none');
+  const read = async (/** @type {string} */ name) => (await api.bmcNetworks()).networks.find((/** @type {API.BMCNetwork} */ n) => n.network === name);
+  const save = saving({ noun: 'BMC network', opened: stored, read, secrets: ['password'] });
   ask('bmc_network', {
     title: stored ? `BMC network ${stored.network}` : 'Add a BMC network', button: 'Save',
     says: 'These credentials are the default for BMCs in this network.',
     body: [!stored && field('network', 'Network', network), credential.fields],
-    run: () => api.putBMCNetwork(stored?.version, { network: network.value.trim(), ...credential.read() }).catch((e) => {
-      if (!isVersionConflict(e)) throw e;
-      const detail = stored
-        ? 'Another user changed or removed this BMC network after you opened it. Nothing was saved. Close this dialog to see their change.'
-        : 'This BMC network already exists. To change its credentials, choose More > Edit… in its row.';
-      throw new Refused(412, { detail });
-    }),
+    run() {
+      const name = network.value.trim(), { user = stored?.user, password } = credential.read();
+      return save(name, { user, password }, (version, fields) => api.putBMCNetwork(version, { network: name, ...fields }));
+    },
   });
 }
 

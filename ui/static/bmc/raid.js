@@ -149,7 +149,7 @@ function controller(page, r, c) {
       marks: { failing: isPulled || isFaulty(d) },
       cells: [h('b', null, sentence(bay(d.id))),
         [h('span.mono', null, d.serial || lastSeen(d.id)?.serial), detail(lastSeen(d.id) && 'last seen', d.model)],
-        [bytes(d.size_bytes), detail(kind)], isPulled ? state('failed', 'Missing') : healthOf(d.health),
+        [bytes(d.size_bytes || undefined), detail(kind)], isPulled ? state('failed', 'Missing') : healthOf(d.health),
         volume ? `volume ${volume.id}` : d.use?.replace('non_raid', 'non-RAID')],
     };
   });

@@ -26,7 +26,7 @@ const unreachable = 'Cannot reach the node. Try again when the connection status
 const checkFirst = 'Check the current state before you try again.';
 
 /** Requests that change nothing, although they are not GETs, and those of signing in, which are safe to repeat. */
-const harmless = /^\/(batches\/(plan|settings)|user-data\/(split|combine)|checks\/table|raid-readings|raid-changes\/plan|session|sso\/(start|finish))$|[?&]dry_run=true/;
+const harmless = /^\/(batches\/(plan|form)|firmware-comparisons|user-data\/(split|combine)|checks\/table|raid-readings|raid-changes\/plan|session|sso\/(start|finish))$|[?&]dry_run=true/;
 
 /** @typedef {{status: number, data: any}} Answer */
 /** @typedef {{lost: Promise<unknown>, response: Promise<any>}} SentChange the detail of the event change-sent */
@@ -180,7 +180,7 @@ export const api = {
   /** Replaces the version that the preset names, or adds a preset that has none. */
   putPreset: (/** @type {any} */ { version, ...preset }) => callIf(version, 'PUT', `/presets/${id(preset.name)}`, preset),
   removePreset: (/** @type {string} */ name) => call('DELETE', `/presets/${id(name)}`),
-  ownSettings: (/** @type {string[]} */ machines) => call('POST', '/batches/settings', { machines }),
+  installForm: (/** @type {any} */ request) => call('POST', '/batches/form', request),
   planBatch: (/** @type {any} */ request) => call('POST', '/batches/plan', request),
   createBatch: (/** @type {any} */ body) => call('POST', '/batches', body),
   batch: (/** @type {string} */ b) => call('GET', `/batches/${id(b)}`),

@@ -20,3 +20,32 @@ export async function retryEdit(edit) {
     }
   }
 }
+
+/** @param {unknown} value @returns {unknown} undefined for everything that the API would omit */
+function canonical(value) {
+  if (!value || typeof value !== 'object') return value || undefined;
+  if (Array.isArray(value)) return value.length ? value.map(canonical) : undefined;
+  const entries = Object.entries(value).map(([key, part]) => [key, canonical(part)]).filter(([, part]) => part !== undefined);
+  return Object.fromEntries(entries.sort(([a], [b]) => String(a).localeCompare(String(b))));
+}
+
+/** Whether two values mean the same to the API. @param {unknown} a @param {unknown} b */
+export const isSame = (a, b) => JSON.stringify(canonical(a)) === JSON.stringify(canonical(b));
+
+/** @typedef {Record<string, any>} Fields */
+
+/**
+ * Merges two edits of the same object. A field that both have changed to different values is a conflict, and has the
+ * user's value. So is a secret that the user sets, because nobody can tell whether the other user has changed it.
+ * @param {Fields} opened @param {Fields} mine @param {Fields} theirs @param {string[]} [secrets]
+ */
+export function mergeEdits(opened, mine, theirs, secrets = []) {
+  const merged = { ...mine }, conflicts = [];
+  for (const name of Object.keys(mine)) {
+    if (secrets.includes(name)) {
+      if (mine[name] !== undefined) conflicts.push(name);
+    } else if (isSame(mine[name], opened[name])) merged[name] = theirs[name];
+    else if (!isSame(theirs[name], opened[name]) && !isSame(theirs[name], mine[name])) conflicts.push(name);
+  }
+  return { merged, conflicts };
+}

@@ -16,7 +16,7 @@ const mostNames = 12;
 const verdicts = { will_come_back: 'will boot', will_not_come_back: 'will not boot', could_not_tell: 'boot not verified' };
 
 export class Fits {
-  #filter = textInput({ placeholder: 'All machines, or a filter such as rack=r7', aria: { label: 'Machines to check' } });
+  #filter = textInput({ data: { transient: '' }, placeholder: 'All machines, or a filter such as rack=r7', aria: { label: 'Machines to check' } });
   #result = h('div', { aria: { live: 'polite' } });
   #compared = '';
   #requests = 0;

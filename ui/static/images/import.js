@@ -141,6 +141,7 @@ class ImportDialog {
   /** @param {boolean} busy */
   setBusy(busy) {
     this.form.disabled = this.go.disabled = busy;
+    this.dialog.toggleAttribute('data-transient', busy); // the import goes on without it
     this.stop.hidden = !busy;
     this.close.textContent = busy ? 'Continue in the background' : 'Cancel';
     this.outcome.replaceChildren(busy ? this.progress.el : '');

@@ -1,6 +1,7 @@
 // @ts-check
 // The fields of install settings, shared by the preset editor and the review.
 
+import { isSame } from '../client/versions.js';
 import { methods } from '../erase/words.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -25,14 +26,19 @@ function switchField(name, box, label, hint) {
     h('span.wrong', { id: `w-${name}`, aria: { live: 'polite' } }));
 }
 
+/** An OS can only be replaced by another one. */
+const clearable = ['ssh_keys', 'names', 'disk', 'also_disks', 'mirror', 'data', 'erase_others', 'user_data', 'keep_root_size', 'fast_boot'];
+
 const eachOwn = 'Keep each machine’s current value';
+
+/** Settings that empty these fields when they are spread over others. @param {string[]} names @returns {Settings} */
+export const blanks = (names) => Object.fromEntries(names.map((name) => [name, undefined]));
 
 export class SettingsForm {
   /** Some of the machines are installed, so by default they keep their OS disk and their data disks. */
   reinstalls = false;
-  /** While the form shows machines' own settings: those in which they differ. @type {string[]|undefined} */
-  #differing;
-  #wasTypedIn = false;
+  /** The settings in which the machines differ. @type {string[]} */
+  #differing = [];
 
   /**
    * @param {string[][]} images the images and installers to choose from: value and text
@@ -71,8 +77,7 @@ export class SettingsForm {
     this.othersField = field('erase_others', 'Other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
     this.userDataField = this.userData.el;
     this.firstBootFields = [this.network.el, h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
-    for (const text of [this.userDataField, this.network.yaml]) text.addEventListener('input', () => { this.#wasTypedIn = true; });
-    this.fallBackTo({});
+    this.#showPlaceholders();
   }
 
   /** All fields but those of the image, the keys, the user data and the switches, and the hostname and disk of one machine. */
@@ -81,21 +86,15 @@ export class SettingsForm {
     return [first, this.alsoDisksField, this.data.el, this.othersField, this.firstBootFields];
   }
 
-  /** Whether the user has typed user data or network YAML that these settings lack. @param {Settings} saved */
-  hasUnsavedText(saved) {
-    const isNew = (/** @type {string} */ text, savedText = '') => text.trim() !== '' && text !== savedText;
-    return this.#wasTypedIn && (this.userData.hasTextBeyond(saved.user_data) || isNew(this.network.yaml.value, saved.network_config));
-  }
-
-  /** Shows in each empty field what applies then. @param {Settings} s */
-  fallBackTo(s) {
-    this.keys.placeholder = s.ssh_keys?.join('\n') ?? 'ssh-ed25519 AAAA… one per line';
-    this.names.placeholder = s.names ?? this.machine?.name ?? 'each machine’s name';
-    const rule = s.disk ?? (this.reinstalls ? 'the current OS disk' : 'chosen automatically');
+  /** Shows in each empty field what applies then. */
+  #showPlaceholders() {
+    const orEachOwn = (/** @type {string} */ name, /** @type {string} */ text) => (this.#differing.includes(name) ? eachOwn : text);
+    this.keys.placeholder = orEachOwn('ssh_keys', 'ssh-ed25519 AAAA… one per line');
+    this.userData.placeholder = orEachOwn('user_data', '#cloud-config');
+    this.names.placeholder = this.machine?.name ?? 'each machine’s name';
+    const rule = orEachOwn('disk', this.reinstalls ? 'the current OS disk' : 'chosen automatically');
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;
-    this.userData.placeholder = '#cloud-config';
-    this.data.fallBackTo(s);
   }
 
   /** The second disk of a mirror can be chosen once the first is. */
@@ -110,7 +109,6 @@ export class SettingsForm {
 
   /** @param {Settings} s */
   write(s) {
-    this.#differing = undefined;
     for (const box of Object.values(this.#boxes)) box.indeterminate = false;
     const choice = choiceOf(s);
     const missing = choice && !this.images.some(([value]) => value === choice) ? [[choice, `${choice} (missing)`]] : [];
@@ -139,59 +137,56 @@ export class SettingsForm {
   get #boxes() { return { mirror: this.mirror, fast_boot: this.fastBoot, keep_root_size: this.keepRoot }; }
 
   /**
-   * Shows the settings that machines already have, with what the reader has typed over them.
-   * @param {API.OwnSettings} own @param {Settings} typed
-   * @returns {Settings} what to pass to differenceFrom and switchedOff
+   * Shows what the node would apply, with the user's edits.
+   * @param {Pick<API.InstallForm, 'settings'|'differing'|'fixed'>} known @param {Settings} edits
+   * @returns {Settings} what to pass to changesFrom
    */
-  writeOwn({ settings, differing = [] }, typed) {
+  show({ settings, differing = [], fixed = [] }, edits) {
     this.write(settings);
     // Compared as the form reads them back, untouched settings are never sent, even if it cannot show all of one.
     const base = { ...this.read(), ...firstOS(settings), user_data: settings.user_data };
-    const os = firstOS(typed, settings);
-    this.write({ ...settings, ...typed, ...os });
-    this.fallBackTo({});
+    const os = firstOS(edits, settings);
+    this.write({ ...settings, ...edits, ...os, ...fixed.includes('disk') && { disk: settings.disk } });
+    this.disk.disabled = fixed.includes('disk');
+    this.second.disabled = this.disk.disabled;
     this.#differing = differing;
+    this.#showPlaceholders();
     if (differing.includes('image') || differing.includes('profile')) {
       this.image.prepend(...options([['', eachOwn]]));
       this.image.value = choiceOf(os);
       this.#offerAlsoDisks();
     }
-    for (const [name, box] of Object.entries(this.#boxes)) box.indeterminate = differing.includes(name) && !(name in typed);
-    if (differing.includes('ssh_keys')) this.keys.placeholder = eachOwn;
-    if (differing.includes('user_data')) this.userData.placeholder = eachOwn;
+    for (const [name, box] of Object.entries(this.#boxes)) box.indeterminate = differing.includes(name) && !(name in edits);
     return base;
   }
 
   /** Whether the machines have different networks, which the form leaves as they are. */
   get keepsOwnNetworks() {
     const { network, network_config: file } = this.network.read();
-    return !network && !file && Boolean(this.#differing?.some((name) => name.startsWith('network')));
+    return !network && !file && this.#differing.some((name) => name.startsWith('network'));
   }
 
-  /** The settings that differ from those of a preset. @param {Settings & Record<string, unknown>} preset @returns {Settings} */
-  differenceFrom(preset) {
+  /**
+   * What the user has edited, and the names of the settings that they have emptied.
+   * @param {Settings & Record<string, unknown>} base @returns {{changed: Settings, cleared: string[]}}
+   */
+  changesFrom(base) {
+    /** @type {Settings & Record<string, unknown>} */
     const shown = this.read();
-    if (shown.profile !== preset.profile) preset = { ...preset, also_disks: undefined }; // only the same profile inherits them
-    if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
-    return Object.fromEntries(Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key])));
-  }
-
-  /** The names of a preset's settings that the reader has switched off. @param {Record<string, unknown>} preset */
-  switchedOff(preset) {
-    /** @type {Record<string, unknown>} */
-    const shown = this.read();
-    const switches = ['mirror', 'fast_boot', 'keep_root_size', 'data', 'erase_others'];
-    // An empty disk or key field falls back to a preset, and shows that. It clears a machine's own setting.
-    const clearable = [...switches, 'user_data', 'also_disks', ...this.#differing ? ['disk', 'ssh_keys'] : []];
-    const wasOnForSome = (/** @type {string} */ key) => this.#differing?.includes(key) && this.#boxes[key]?.indeterminate === false;
-    const off = clearable.filter((key) => (preset[key] || wasOnForSome(key)) && !shown[key]);
-    return off.length ? off : undefined;
+    if (shown.profile !== base.profile) base = { ...base, also_disks: undefined }; // only the same profile inherits them
+    if (base.old_data) shown.old_data ??= 'keep'; // it cannot be disabled
+    const changed = Object.fromEntries(Object.entries(shown).filter(([name, value]) => value && !isSame(value, base[name])));
+    const wasOnForSome = (/** @type {string} */ name) => this.#differing.includes(name) && this.#boxes[name]?.indeterminate === false;
+    const cleared = clearable.filter((name) => (base[name] || wasOnForSome(name)) && !shown[name]);
+    if ((base.network || base.network_config) && !shown.network && !shown.network_config) cleared.push('network');
+    return { changed, cleared };
   }
 
   /** Call userData.combine first, unless user data that lags behind an edit will do. @returns {Settings} */
   read() {
     const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
     return {
+      ...blanks(['image', 'profile', 'network', 'network_config']), // so that a merge sees that one has been removed
       ...osOf(this.image.value),
       also_disks: words(this.alsoDisks),
       ssh_keys: keys.length ? keys : undefined,

@@ -4,6 +4,7 @@
 import { api } from '../client/api.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
+import { markSaved } from '../lib/typed.js';
 
 /** @import * as API from '../types.js' */
 
@@ -37,6 +38,7 @@ export class StaticAddress {
     const address = this.input.value.trim();
     await api.putMachine(id, { address });
     this.saved = address;
+    markSaved(this.el);
     this.input.focus(); // the button is about to go
     this.button.hidden = !this.isUnsaved;
   }

@@ -36,15 +36,10 @@ export class DataForm {
   constructor() {
     this.list = h('div.data-sets');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addSet() }, 'Add data disks');
-    this.old = choice([['', ''], ['keep', 'Keep and remount'], ['erase', 'Erase disks used by the new layout']]);
+    this.old = choice([['', 'Default (keep)'], ['keep', 'Keep and remount'], ['erase', 'Erase disks used by the new layout']]);
     this.oldField = field('old_data', 'Existing data disks', this.old);
     /** @type {HTMLElement} */
     this.el = h('div.data-form', null, this.list, h('div', { data: { field: 'data' } }, this.add, h('p.wrong', { aria: { live: 'polite' } })), this.oldField);
-  }
-
-  /** @param {DataSettings} s */
-  fallBackTo(s) {
-    this.old.options[0].text = s.old_data ? `From preset (${s.old_data})` : 'Default (keep)';
   }
 
   /** @param {DataSettings} s */

@@ -54,11 +54,6 @@ export class UserDataEditor {
     if (this.#rows.length) this.#rows[0].text.placeholder = text;
   }
 
-  /** Whether the parts hold text that this user data lacks. @param {string} [saved] */
-  hasTextBeyond(saved = '') {
-    return !this.#isCombined || (this.value !== '' && this.value !== saved);
-  }
-
   /** @param {string} userData */
   write(userData) {
     if (this.#isEdited && this.#keepsEdits) return;
@@ -134,7 +129,7 @@ export class UserDataEditor {
     this.#version++;
     this.#isEdited = true;
     const parts = this.#parts(false).filter(({ text }) => text.trim());
-    this.#isCombined = parts.length <= 1;
+    this.#isCombined = parts.length <= 1 && !parts[0]?.name; // only the node can store a name
     if (this.#isCombined) this.value = parts[0]?.text ?? '';
     for (const origin of this.#list.querySelectorAll('.origin')) origin.hidden = !this.#isPresetIntact;
   }
@@ -174,7 +169,7 @@ export class UserDataEditor {
     text.setAttribute('aria-describedby', 'w-user_data h-user_data');
     name.ariaLabel = `Name of part ${index + 1}`;
     const remove = h('button.small', { type: 'button', aria: { label: `Remove part ${index + 1}` }, onclick: () => this.#remove([row]) }, 'Remove');
-    return h('div.user-data-part', null, !isAlone && h('div.part-head', null, h('b', null, title), name, !this.#isReadOnly && remove), text,
+    return h('div.user-data-part', null, (!isAlone || name.value) && h('div.part-head', null, h('b', null, title), name, !this.#isReadOnly && remove), text,
       stored.preset && h('span.hint.origin', { hidden: !this.#isPresetIntact }, `From preset ${stored.preset}`));
   }
 }

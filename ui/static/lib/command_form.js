@@ -28,6 +28,7 @@ export function showCommandForm({ title, fields, build, where, notes }) {
   if (document.querySelector('dialog[open]')) return;
   const output = h('div', { data: { part: 'command' } });
   const dialog = show({ title, cancel: 'Close', body: [fields, output, notes] });
+  dialog.dataset.transient = ''; // nothing is ever saved
   const update = () => {
     const built = build([...dialog.querySelectorAll('input')].filter((box) => box.checked).map((box) => box.value));
     if ('missing' in built) output.replaceChildren(h('p.note.info', null, built.missing));

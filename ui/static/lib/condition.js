@@ -9,8 +9,8 @@
 export const severitySigns = { critical: 'failed', warning: 'warning', notice: 'waiting' };
 
 /** The sign of a machine's worst problem, or else of its phase. Green needs an OS that is known to run. @param {Row} row */
-export function signOf(row) {
-  const [worst] = row.problems;
+export function signOf(row, problems = row.problems) {
+  const [worst] = problems;
   if (worst) return severitySigns[worst.severity];
   if (row.phase !== 'installed') return row.phase;
   const isUnmonitored = row.machine?.power?.state === 'off' || Boolean(row.machine?.out_of_service);
@@ -29,6 +29,9 @@ export function batchSign(batch, signs) {
   return signs.filter((sign) => sign === 'installed').length === batch.total ? 'installed' : 'idle';
 }
 
+/** These happen to a machine whatever its install has done. */
+const unrelatedKinds = ['unreachable', 'degraded', 'bad', 'unreported', 'bmc', 'bmc_job', 'revoked', 'conflict', 'unsettled'];
+
 /** The signs of the machines by batch ID. @param {Iterable<Row>} rows */
 export function signsByBatch(rows) {
   /** @type {Map<string, string[]>} */
@@ -37,7 +40,8 @@ export function signsByBatch(rows) {
     const id = row.task?.batch_id;
     if (!id) continue;
     if (!batches.has(id)) batches.set(id, []);
-    batches.get(id)?.push(signOf(row));
+    const isDone = row.task?.status === 'completed';
+    batches.get(id)?.push(signOf(row, row.problems.filter(({ kind }) => !isDone || !unrelatedKinds.includes(kind))));
   }
   return batches;
 }

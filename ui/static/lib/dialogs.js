@@ -6,12 +6,13 @@ import { h, state } from './html.js';
 import { linked, manual } from './manual.js';
 import { phases } from '../list/row.js';
 import { phaseWord } from './text.js';
+import { hasUnsaved } from './typed.js';
 
 let serial = 0;
 
 /**
- * Opens a dialog. Escape or its first button closes it; a click outside it
- * does nothing, because typed text would be lost.
+ * Opens a dialog. Escape or its first button closes it, after a question if typed text would be lost. A click outside it
+ * does nothing.
  * @param {{title: string, body: any, buttons?: any[], narrow?: boolean, closed?: () => void, cancel?: string}} o
  * @returns {HTMLDialogElement}
  */
@@ -31,9 +32,48 @@ export function show(o) {
     d.remove();
     o.closed?.();
   });
+  guardTypedText(d);
   document.body.append(d);
   d.showModal();
   return d;
+}
+
+/** @param {HTMLDialogElement} dialog */
+function guardTypedText(dialog) {
+  const closed = new AbortController();
+  let isAsking = false;
+  dialog.addEventListener('close', () => closed.abort());
+  dialog.addEventListener('cancel', async (e) => {
+    if (e.target !== dialog || !hasUnsaved(dialog)) return; // a file picker has a cancel event too
+    e.preventDefault();
+    if (isAsking) return;
+    isAsking = true;
+    if (await askToDiscard()) dialog.close();
+    isAsking = false;
+  });
+  // Browsers do not let a cancel listener object to a repeated Escape, so the key itself is handled.
+  addEventListener('keydown', (e) => {
+    if (e.key !== 'Escape' || e.defaultPrevented || !dialog.open || !hasUnsaved(dialog)) return;
+    e.preventDefault();
+    dismiss([...document.querySelectorAll('dialog')].findLast((other) => other.open) ?? dialog);
+  }, { signal: closed.signal });
+}
+
+/** @returns {Promise<boolean>} whether the user agrees */
+export function askToDiscard() {
+  return new Promise((resolve) => {
+    const dialog = show({
+      title: 'Discard your changes?', narrow: true, cancel: 'Keep editing',
+      body: h('p', null, 'What you typed has not been saved.'),
+      buttons: [h('button.danger', { type: 'button', data: { do: 'discard' }, onclick: () => dialog.close('discard') }, 'Discard changes')],
+      closed: () => resolve(dialog.returnValue === 'discard'),
+    });
+  });
+}
+
+/** Shows what the node has said about something that was saved. @param {string} name @param {string[]} [warnings] */
+export function showWarnings(name, warnings = []) {
+  if (warnings.length) show({ title: `Saved ${name}, with warnings`, narrow: true, cancel: 'Close', body: warnings.map((text) => h('p.note', null, text)) });
 }
 
 /** Closes a dialog, unless a listener of its cancel event objects. @param {HTMLDialogElement} dialog */

@@ -49,7 +49,7 @@ const actionLabels = text.action;
 const columns = [
   { id: 'pick', title: 'Select', always: true, width: 16, cell: pickCell },
   { id: 'name', title: 'Machine', always: true, width: 170, grow: 6, ...value((r) => r.name), cell: nameCell },
-  { id: 'ip', title: 'Address', below: 'name', width: 110, classes: 'soft code', ...value((r) => r.ip) },
+  { id: 'ip', title: 'Address', below: 'name', width: 110, classes: 'soft code', ...value((r) => r.ip || r.staticIP) },
   { id: 'power', title: 'Power', width: 50, ...value((r) => r.machine?.power?.state ?? ''), cell: powerCell },
   { id: 'state', title: 'State', always: true, width: 230, grow: 8, cell: stateCell, order: urgency },
   { id: 'doing', title: 'Detail', always: true, below: 'state', width: 230, live: true, cell: statusCell },

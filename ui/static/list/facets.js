@@ -41,7 +41,9 @@ export const fieldFacets = [
   { title: 'Cores', start: 'cores:', values: (r) => [String(r.machine?.hardware?.cores || '')] },
   { title: 'GPU', start: 'gpu:', values: (r) => [...new Set((r.machine?.hardware?.gpus ?? []).map((g) => g.maker ?? g.id))] },
   { title: 'Architecture', start: 'arch:', values: (r) => [r.machine?.hardware?.arch] },
-  { title: 'Firmware', start: 'firmware:', values: (r) => [r.machine?.summary?.firmware] },
+  { title: 'Boot mode', start: 'firmware:', values: (r) => [r.machine?.summary?.firmware] },
+  { title: 'BIOS version', start: 'biosversion=', values: (r) => [r.machine?.summary?.bios_version] },
+  { title: 'BMC version', start: 'bmcversion=', values: (r) => [r.machine?.summary?.bmc_version] },
   { title: 'Switch', start: 'switch:', values: (r) => r.machine?.hardware?.switches ?? [] },
 ];
 

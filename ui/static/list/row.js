@@ -83,6 +83,9 @@ export class Row {
     const m = this.machine;
     return m?.current_address || m?.agent_ip || '';
   }
+
+  /** The address in the record, which the machine may not have yet. */
+  get staticIP() { return this.machine?.address?.split('/')[0] ?? ''; }
   /** @returns {string} */
   get image() {
     const planned = ['cancelled', 'rejected'].includes(this.task?.status ?? '') ? '' : this.task?.image;

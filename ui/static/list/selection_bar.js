@@ -18,6 +18,8 @@ const actions = [
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop unfinished installs and erases' },
   { act: 'check', label: 'Check…', hint: 'Compare hardware, health and cabling' },
   { act: 'raid', label: 'Show RAID…', hint: 'Controllers, volumes and failed drives', role: 'viewer' },
+  { act: 'firmware', label: 'Compare firmware…', hint: 'Versions that differ within a model', role: 'admin' },
+  { act: 'bios', label: 'Change BIOS settings…', hint: 'The same change on each machine', role: 'admin' },
   { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },
   { act: 'boot', label: 'Boot once…', hint: 'Use a boot profile for the next boot' },
   rule,
@@ -45,6 +47,8 @@ export function run(app, action, machines) {
   if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
   else if (action === 'create_volume') app.dialog('batch/review', (m) => m.open(app, { machines, raid: { action: 'create' } }));
   else if (action === 'raid') app.dialog('bmc/raid', (m) => m.showSelected(app, machines));
+  else if (action === 'firmware') app.dialog('bmc/firmware', (m) => m.compare(machines));
+  else if (action === 'bios') app.dialog('bmc/bios', (m) => m.changeSelected(app, machines));
   else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
   else if (action === 'accept_user_data') app.dialog('machine/accept_user_data', (m) => m.acceptSelected(machines));
   else if (action === 'forget') app.dialog('machine/forget', (m) => m.forgetSelected(app, machines));
@@ -88,7 +92,7 @@ export class SelectionBar {
       if (!row.machine?.pool) allowed.add('add_to_pool');
       if (mayHaveRedfish(row.machine)) allowed.add('raid');
     }
-    if (allowed.has('raid') && this.app.socket.who?.role === 'admin') allowed.add('create_volume');
+    if (allowed.has('raid') && this.app.socket.who?.role === 'admin') allowed.add('create_volume').add('firmware').add('bios');
     if (allowed.has('boot')) allowed.add('rescue');
     return actions.map((item) => {
       const { act, role } = item;

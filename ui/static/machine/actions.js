@@ -48,7 +48,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'rescue', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'medium', 'ssh', 'capture', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'create_volume', 'erase', 'forget'];
+  'edit', 'medium', 'ssh', 'capture', 'recording', 'replace', 'use_as_spare', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'create_volume', 'erase', 'forget'];
 
 /** Why a machine cannot be installed or erased, if somebody has decided that. @param {API.Machine|null} machine */
 function whyBlocked(machine) {
@@ -166,6 +166,10 @@ export class Actions {
         };
       case 'recording':
         return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download a hardware report to attach to a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
+      case 'replace':
+        return { label: 'Replace with a spare…', hint: 'Move the name, addresses and settings of this dead server', run: () => app.dialog('machine/replace', (/** @type {any} */ m) => m.open(app, machine, false)) };
+      case 'use_as_spare':
+        return !machine.installed && { label: 'Use as a spare…', hint: 'Take over from a dead server', run: () => app.dialog('machine/replace', (/** @type {any} */ m) => m.open(app, machine, true)) };
       case 'add_to_pool':
         return !machine.pool && {
           label: 'Add to pool…', hint: 'Let users allocate this machine', why: app.why('admin'),

@@ -44,8 +44,9 @@ export function accountAdvice({ status, cause = '' }) {
   return { says: `${accountCauses[cause] ?? 'Try again'}, or enter an existing account.`, actions: [] }; // the card has both buttons
 }
 
-/** @param {API.Stall} stall @returns {Advice} */
-export function stallAdvice({ id, hint }) {
+/** @param {API.Stall} stall @param {boolean} [runsInstaller] @returns {Advice} */
+export function stallAdvice({ id, hint }, runsInstaller) {
+  if (id === 'disk-loop' && runsInstaller) return { says: hint, actions: ['cancel'] };
   if (id === 'user-data-running') return { says: 'Check /var/log/cloud-init-output.log on the machine. If the user data is not meant to end, accept it.', actions: [] };
   return { says: hint, actions: ['answers-not-asked', 'installer-silent'].includes(id) ? ['boot_agent'] : [] };
 }

@@ -19,7 +19,7 @@ export function open(app, action, { name, machine }) {
   const reason = machine.out_of_service;
   ask(action, {
     title: `Forget ${name}?`, button: 'Forget machine', danger: true, says,
-    body: [h('p', null, 'To give a spare this machine’s name, addresses and settings instead, run ', h('code', null, 'lpmos machine replace OLD NEW'), '.'),
+    body: [h('p', null, 'To give a spare this machine’s name, addresses and settings instead, choose “Replace with a spare”.'),
       reason && h('p.note.bad', null, `This machine is out of service: ${reason}. If it reappears, it can be installed again.`)],
     run: () => api.forget(machine.id),
     done: () => { if (location.hash.startsWith('#/m/')) app.go(app.listHash); },

@@ -93,8 +93,7 @@ export function biosCard(page) {
   return onRequest('BIOS settings', 'settings', async (body) => {
     const module = await page.app.load('bmc/bios');
     if (!module) return;
-    body.classList.add('bios');
-    if (page.bios?.el !== body) page.bios = new module.BIOSView(body, page.id);
+    if (page.bios?.el !== body) page.bios = new module.BIOSView(body, { id: page.id, name: page.title });
     await page.bios?.load();
     body.querySelector('input')?.focus();
   });

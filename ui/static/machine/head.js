@@ -49,10 +49,11 @@ function isInNotes({ phase, machine, question, says }, task, full) {
 /** @param {API.MachinePage} page @param {number} now */
 export function strip({ row, full: m, task }, now) {
   if (!m) return task && h('dl.card.strip', null, cell('MAC', h('span.mono', null, row.mac), 'not discovered yet'), cell('Image', task.image));
-  const address = m.login?.address || row.ip || addressText(m, task, row.mac);
+  const address = m.login?.address || row.ip || addressText(m, task, row.mac), recorded = row.staticIP;
   return h('dl.card.strip', null,
     powerCell(row.machine?.power),
-    cell('Address', address || none('None yet'), row.mac && h('span.mono', null, row.mac)),
+    cell('Address', address || none('None yet'), [recorded && !address.includes(recorded) && h('div', null, `static IP ${recorded}, not in use`),
+      row.mac && h('span.mono', null, row.mac)]),
     systemCell(m, task, now), hardwareCell(m), m.login && loginCell(m.login),
     m.rescue && cell('Rescue system', command(m.rescue.text), m.rescue.fingerprints?.join(', ')));
 }

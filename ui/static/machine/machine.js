@@ -143,7 +143,7 @@ export class Page {
     const now = store.now(), says = situation(this, now);
     this.show('headline', [row.name, signOf(row), row.state, row.unseen && row.status(now), row.machine?.protected], () => headline(row, now));
     this.show('says', says, () => says);
-    this.show('strip', [row.ip, row.mac, row.machine?.power, m && [m.login, m.rescue, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image, t?.started_at, m?.reported_at], () => strip(this, now));
+    this.show('strip', [row.ip, row.staticIP, row.mac, row.machine?.power, m && [m.login, m.rescue, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image, t?.started_at, m?.reported_at], () => strip(this, now));
     this.show('notes', [row.problems, row.stall, m?.first_boot_text, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, t?.problem && row.says, row.machine?.pool, row.machine?.drift, this.problem, this.bmc, this.app.why(),
       m && [m.unfinished, m.silent, m.next_boot, m.every_boot, m.not_booted, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage,
         m.fast_boot_text, m.hung_model, m.old_image, m.missing_disks, m.bmc_job, m.verdict],
@@ -164,7 +164,7 @@ export class Page {
   }
 
   paintMissing() {
-    const { known } = this.app.store;
+    const known = this.app.store.known && Boolean(this.problem || this.full || this.task); // a name has to be looked up first
     this.show('headline', known, () => (known ? 'Not found' : 'Machine'));
     this.show('says', ['missing', this.problem, known], () => known && [this.problem || 'This machine was removed, or the link is invalid.', h('br'),
       h('a', { href: `#/certificates/${encodeURIComponent(this.id)}` }, 'Search erase certificates')]);

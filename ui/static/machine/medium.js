@@ -6,6 +6,7 @@ import { errorNote, show } from '../lib/dialogs.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
+import { markSaved } from '../lib/typed.js';
 
 /** @import * as API from '../types.js' */
 
@@ -58,6 +59,7 @@ function showForm(title, path, draft) {
     go.disabled = true;
     try {
       const file = await download(path, { body: { uplink, arch: arch.value } });
+      markSaved(go.form);
       outcome.replaceChildren(h('p.note.info', null, `Downloaded ${file}. Boot the machine from this ISO, then choose Install.`));
     } catch (e) {
       outcome.replaceChildren(errorNote(e));

@@ -78,7 +78,7 @@ function faults(page, now) {
       manual('encryption#a-missing-key', 'Save a passphrase while the TPM still works')),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
-    row.stall && stallNote({ ...row.stall, hint: advise(page, stallAdvice(row.stall)) }, now,
+    row.stall && stallNote({ ...row.stall, hint: advise(page, stallAdvice(row.stall, row.runsInstaller)) }, now,
       [consoleLink(app, row.machine), ' ', acceptSilenceButton(app, m)]),
     m?.unseen_since && power?.state !== 'off' && unseenNote(page, m, stamp(m.unseen_since, now)),
     (t?.error || (m?.unfinished && !row.working)) && failureNote(page),

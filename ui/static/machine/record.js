@@ -2,7 +2,8 @@
 
 import { api, callIf, Refused } from '../client/api.js';
 import { furtherFields } from '../client/record_fields.js';
-import { pendingErases, show } from '../lib/dialogs.js';
+import { settle } from '../lib/conflicts.js';
+import { pendingErases, show, showWarnings } from '../lib/dialogs.js';
 import { field, showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openWith } from '../lib/sheet.js';
@@ -23,10 +24,10 @@ export function open(app, machine) {
       try {
         const record = changes(dialog, m ?? {});
         /** @type {API.Machine} */
-        const saved = await (m ? api.putMachine(m.id, record) : add(record));
+        const saved = await (m ? api.putMachine(m.id, await withoutOverwriting(m, record)) : add(record));
         dialog.close();
         if (!m) app.go(`#/m/${saved.id}`);
-        if (saved.warnings?.length) show({ title: `Saved ${saved.name}`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
+        showWarnings(saved.name, saved.warnings);
       } catch (e) {
         save.disabled = false;
         showError(dialog, problem, e);
@@ -100,6 +101,25 @@ function pairChanges(name, before, typed) {
     after.set(key, value.trim());
   }
   return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));
+}
+
+/** A record's values by field. Each label, option or address is a field of its own. @param {Record<string, any>} record */
+const flat = (record) => Object.fromEntries(Object.entries(record).flatMap(([name, value]) =>
+  (name in pairNouns ? Object.entries(value).map(([key, part]) => [`${name} ${key}`, part]) : [[name, value]])));
+
+/** @param {API.Machine} m */
+const flatMachine = (m) => flat({ ...m, ...m.ids, ...Object.fromEntries(Object.keys(pairNouns).map((name) => [name, pairsOf(m, name)])) });
+
+/**
+ * Leaves out the edits that the user gives up for a colleague's.
+ * @param {API.Machine} opened @param {Record<string, any>} record the edits
+ */
+async function withoutOverwriting(opened, record) {
+  const mine = flat(record);
+  const merged = await settle(`machine ${opened.name}`, flatMachine(opened), mine, flatMachine(await api.machine(opened.id)));
+  const kept = (/** @type {Record<string, any>} */ fields, prefix = '') => Object.fromEntries(Object.entries(fields)
+    .filter(([name]) => merged[prefix + name] === mine[prefix + name]));
+  return Object.fromEntries(Object.entries(kept(record)).map(([name, value]) => [name, name in pairNouns ? kept(value, `${name} `) : value]));
 }
 
 /** Declares a machine. The precondition keeps the node from changing an existing one. @param {Record<string, any>} record */

@@ -37,7 +37,7 @@ export const spaced = (value) => value.replace(/, */g, ', ');
 
 /** @param {string} key @param {string} value */
 export function shownValue(key, value) {
-  if (!value) return h('span.soft', null, 'none');
+  if (!value) return h('span.soft', null, key === 'relays' ? 'any in a relayed network' : 'none');
   if (key === 'only_listed') return value === 'true' ? 'yes' : 'no';
   return h('span.mono', null, spaced(value));
 }

@@ -9,7 +9,8 @@ import { h } from '../lib/html.js';
 import { previewSelection, showAllSkipped, showFailedPreview } from '../list/set_aside.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
-import { openForm, refusal, replacing, storedIn } from '../settings/parts.js';
+import { saving, storedIn } from '../lib/conflicts.js';
+import { openForm, refusal } from '../settings/parts.js';
 import { poolFields } from './edit.js';
 
 /** @import { App } from '../main.js' */
@@ -53,7 +54,7 @@ export async function addToPool(app, ids, isNamed = false) {
       save() {
         if (choice.value) return retryEdit(async () => putWith(await call('GET', pathOf(choice.value)), added, isNamed));
         const pool = { ...fields.read(), machines: [] };
-        return replacing('pool', undefined, storedIn('pools'))(pool.name, () => putWith(pool, added, isNamed));
+        return saving({ noun: 'pool', read: storedIn('pools') })(pool.name, {}, () => putWith(pool, added, isNamed));
       },
       done: (/** @type {API.MachinePool} */ pool) => reviewAdded(app, pool, added),
     });

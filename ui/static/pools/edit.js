@@ -5,7 +5,8 @@ import { ask } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { previewSelection } from '../list/set_aside.js';
-import { openForm, refusal, replacing, storedIn } from '../settings/parts.js';
+import { saving, storedIn } from '../lib/conflicts.js';
+import { openForm, refusal } from '../settings/parts.js';
 
 /** @import * as API from '../types.js' */
 /** @typedef {import('../settings/view.js').View<any>} View */
@@ -39,7 +40,8 @@ export function edit(view, old) {
   const fields = poolFields(old);
   const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
   names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
-  const save = replacing('pool', old, storedIn('pools'));
+  const fieldsOf = (/** @type {API.MachinePool} */ pool) => ({ ...pool, machines: pool.machines.map((m) => m.name), selected: undefined });
+  const save = saving({ noun: 'pool', opened: old, read: storedIn('pools'), fieldsOf });
   let announced = '';
   /** Stops once to say which machines the filter leaves out. @param {string[]} named */
   const addedByFilter = async (named) => {
@@ -58,10 +60,12 @@ export function edit(view, old) {
       fields.settings],
     save: async () => {
       const { name: chosenName, ...settings } = fields.read();
-      const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
-      const selected = await addedByFilter(named);
+      const named = names.value.split(/[\s,]+/).filter(Boolean);
+      const idOf = (/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word;
+      const selected = await addedByFilter(named.map(idOf));
       const path = `/pools/${encodeURIComponent(chosenName)}`;
-      return save(chosenName, (version) => callIf(version, 'PUT', path, { machines: named, selected, ...settings }));
+      return save(chosenName, { machines: named, selected, ...settings },
+        (version, merged) => callIf(version, 'PUT', path, { ...merged, machines: merged.machines.map(idOf) }));
     },
     done: (/** @type {API.MachinePool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });

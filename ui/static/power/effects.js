@@ -40,7 +40,7 @@ class EffectsDialog {
     this.question = question;
     this.effects = h('div.effects', { aria: { live: 'polite' } });
     this.wrong = h('div');
-    this.typed = textInput({ id: 'shutdowns', inputMode: 'numeric', oninput: () => this.paintButtons() });
+    this.typed = textInput({ id: 'shutdowns', data: { transient: '' }, inputMode: 'numeric', oninput: () => this.paintButtons() });
     this.prompt = h('label', { htmlFor: 'shutdowns' });
     this.count = h('div.field', { hidden: true }, this.prompt, this.typed);
     this.instead = h('button', { type: 'button', hidden: true, data: { do: 'cancel-install' }, onclick: () => this.send(true) });

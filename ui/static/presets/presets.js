@@ -3,7 +3,7 @@
 
 import { api, call } from '../client/api.js';
 import { retryEdit } from '../client/versions.js';
-import { ask, errorNote, show } from '../lib/dialogs.js';
+import { ask, errorNote, show, showWarnings } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { follow } from '../client/follow.js';
 import { h } from '../lib/html.js';
@@ -17,11 +17,12 @@ import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
 import { userDataGist } from '../install/user_data_parts.js';
-import { replacing, storedIn } from '../settings/parts.js';
+import { saving, storedIn } from '../lib/conflicts.js';
 import { facts, openWith } from '../lib/sheet.js';
 import { describeData } from '../install/storage_form.js';
 import { styles } from '../lib/styles.js';
-import { guardUnsavedText } from '../lib/unsaved.js';
+import { inFormWords } from '../review/form_words.js';
+import { offerPartUpdates } from './shared_parts.js';
 
 /** @import { App } from '../main.js' */
 /** @import * as API from '../types.js' */
@@ -42,7 +43,7 @@ export class Page {
     this.list = h('div.presets');
     const says = ['A preset is a named set of install settings. The default preset is used unless you choose another. ', manual('installing#presets')];
     root.replaceChildren(h('article.sheet.many', null, pageHead({ title: 'Presets', says, actions: this.add }), this.wrong, this.list));
-    this.leave = follow(app.store, (f) => f.type.startsWith('preset'), () => this.load()).stop;
+    this.leave = follow(app.store, (f) => /^(preset|image)/.test(f.type) || Boolean(f.audit?.kind?.startsWith('profile')), () => this.load()).stop;
   }
 
   async load() {
@@ -76,7 +77,7 @@ function presetCard(app, p, drifted) {
     title: [p.name, p.default && [' ', h('span.badge.default', null, 'default')]],
     actions: [h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => edit(app, p), aria: { label: `Edit ${p.name}` } }, 'Edit'),
       menu('More', () => items(app, p), { small: true, name: `More actions for ${p.name}` })],
-  }, facts([
+  }, p.problem && h('p.note.bad', null, h('b', null, 'This preset cannot be installed: '), `${inFormWords(p.problem)}.`), facts([
     p.profile ? ['Installer', h('a', { href: '#/settings/profiles' }, p.profile)] : ['Image', imageOf(app.store, p)],
     ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('inherited from the default preset'))],
     ['Hostnames', p.names ?? unset('same as the machine name')],
@@ -142,6 +143,9 @@ function edit(app, preset, isFirst = false) {
   return openWith([loadInstallers()], ([installers]) => showEditor(osChoices([...app.store.images.keys()], installers), preset, isFirst));
 }
 
+/** @param {unknown} e */
+const showFailedOffer = (e) => show({ title: 'Saved, but not compared with the other presets', narrow: true, cancel: 'Close', body: errorNote(e) });
+
 /** @param {string[][]} choices the images and installers @param {API.Preset} preset @param {boolean} isFirst */
 function showEditor(choices, preset, isFirst) {
   const form = new SettingsForm([['', 'Choose at each install'], ...choices]);
@@ -156,18 +160,18 @@ function showEditor(choices, preset, isFirst) {
       h('label.check', null, isDefault, h('span', null, 'Use as the default', isFirst && h('span.soft', null, firstPresetHint))), wrong],
   });
   dialog.classList.add('many');
-  guardUnsavedText(dialog, () => form.hasUnsavedText(preset));
   dialog.addEventListener('input', () => showError(dialog, wrong));
-  const replace = replacing('preset', preset.name ? preset : undefined, storedIn('presets'));
+  const replace = saving({ noun: 'preset', opened: preset.name ? preset : undefined, read: storedIn('presets') });
   dialog.addEventListener('submit', async () => {
     save.disabled = true;
     try {
       await form.userData.combine();
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       /** @type {API.Preset} */
-      const saved = await replace(next.name, (version) => api.putPreset({ ...next, version }));
+      const saved = await replace(next.name, next, (version, fields) => api.putPreset({ ...fields, version }));
       dialog.close();
-      if (saved.warnings?.length) show({ title: `Saved ${saved.name}, with warnings`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
+      await offerPartUpdates(saved, preset.name ? preset.user_data : saved.user_data).catch(showFailedOffer);
+      showWarnings(saved.name, saved.warnings);
     } catch (e) {
       showError(dialog, wrong, e);
       save.disabled = false;

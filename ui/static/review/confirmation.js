@@ -24,7 +24,7 @@ export class Confirmation {
     };
     this.input = textInput({ oninput, onkeydown, hidden: true, aria: { describedby: 'w-confirmation' } });
     this.input.addEventListener('input', () => this.#judge(this.#mayBeUnfinished));
-    this.el = h('div.review-count', null, h('div', null, this.label, this.#wrong), this.input);
+    this.el = h('div.review-count', { data: { transient: '' } }, h('div', null, this.label, this.#wrong), this.input);
   }
 
   /** Shows a sentence in place of the field. @param {string} text */

@@ -38,7 +38,7 @@ export class Notices {
     const { level, title, names, details } = topic;
     const key = `${level} ${title || details[0].text}`;
     const worded = (/** @type {string} */ text) => {
-      const local = localTimes(this.settings ? inFormWords(text) : text, now);
+      const local = localTimes(inFormWords(text), now);
       return names.includes(text.split(/[\s:,’']/)[0]) ? local : sentence(local); // a name keeps its case
     };
     const isNamed = names.length <= mostNamed;
@@ -56,7 +56,7 @@ export class Notices {
         needsNames && h('div.notice-names', null, detail.names.join(', ')), title && withCommand(worded(detail.text))))));
     const { settings } = this, { preset } = topic;
     // A preset applies to all machines of a review, so it is offered only if it is the preset of each.
-    if (!preset || preset !== settings?.own?.preset) return el;
+    if (!preset || preset !== settings?.known.own_preset) return el;
     return h('div.notice.with-button', { data: { level } }, el,
       h('button.small', { type: 'button', data: { do: 'use-preset' }, onclick: () => settings.usePreset(preset) }, `Use preset ${preset}`));
   }

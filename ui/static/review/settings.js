@@ -4,6 +4,7 @@
 import { foldedUserData } from '../install/user_data_parts.js';
 import { h } from '../lib/html.js';
 import { facts } from '../lib/sheet.js';
+import { inFormWords } from './form_words.js';
 
 /** @import * as API from '../types.js' */
 
@@ -18,7 +19,7 @@ export function settingsFacts(s) {
       ['Other disks', s.erase_others && h('b.warn', null, `also erased (${s.erase_others})`)], ['Fast boot', s.fast_boot && 'if supported']]),
     folded('Network configuration', s.network_config),
     s.user_data && foldedUserData(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
-    (s.notes ?? []).map((note) => h('p.soft', null, note)));
+    (s.notes ?? []).map((note) => h('p.soft', null, inFormWords(note))));
 }
 
 /**

@@ -7,7 +7,6 @@ import { BatchSettings } from '../batch/settings.js';
 import { api, call, Refused } from '../client/api.js';
 import { EraseForm } from '../erase/form.js';
 import { loadInstallers } from '../install/installers.js';
-import { hasOwnSettings } from '../install/own_settings.js';
 import { bytes } from '../lib/text.js';
 import { inFormWords } from './form_words.js';
 import { withFormFix } from './refused_settings.js';
@@ -57,13 +56,10 @@ export async function selection(store, ids, erases, on, { after, updates, from, 
   const machine = ids.length === 1 ? await api.machine(ids[0]) : undefined;
   const known = () => (machine ? ids : ids.filter((id) => store.machines.has(id)));
   const erase = erases ? new EraseForm(on.changed, machine) : undefined;
-  /** @type {API.OwnSettings|undefined} */
-  const own = erases || !known().length ? undefined : await api.ownSettings(known());
-  const corrected = after ? { id: after, keeps_settings: true } : own?.corrects;
+  const settings = erases ? undefined : await installSettings(store, known, machine, on, { after, updates, repair: from, profile });
+  const corrected = settings?.known.corrects;
   /** @type {API.Review|undefined} */
   const earlier = corrected && (corrected.keeps_settings || !machine) ? await api.reviewBatch(corrected.id) : undefined;
-  const former = from || (updates && own?.without_drift) || (corrected?.keeps_settings ? earlier?.former : undefined);
-  const settings = erases ? undefined : await installSettings(store, known(), machine, on, { own, former, isRepair: Boolean(from), profile });
   const roll = (machine && !earlier?.roll) || erases ? undefined : rollFields(on.changed, earlier?.roll);
   const verb = ids.every((id) => store.machines.get(id)?.installed) ? 'Reinstall' : 'Install';
   return {
@@ -74,12 +70,12 @@ export async function selection(store, ids, erases, on, { after, updates, from, 
     missing: () => settings?.missing() || (erase?.complete === false && 'Select the disks to erase.'),
     install() {
       const all = known().flatMap((id) => machine ?? store.machines.get(id) ?? []);
-      const reinstall = all.some(hasOwnSettings), request = settings?.request();
+      const request = settings?.request(), reinstall = Boolean(request?.own_settings);
       if (!request || roll?.read() || (reinstall && !all.every((m) => m.installed))) return undefined;
       return { ...request, reinstall, machines: all.map((m) => m.name) };
     },
     async load() {
-      settings?.take((await api.presets()).presets);
+      await settings?.refresh();
       await settings?.combineUserData();
       const request = settings?.request() ?? { settings: erase?.read() };
       /** @type {Review} */
@@ -92,14 +88,12 @@ export async function selection(store, ids, erases, on, { after, updates, from, 
 }
 
 /**
- * @param {API.Store} store @param {string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
- * @param {{own?: API.OwnSettings, former?: API.FormerSettings, isRepair: boolean, profile?: string}} start
+ * @param {API.Store} store @param {() => string[]} ids @param {API.Machine|undefined} machine @param {Listeners} on
+ * @param {API.FormStart} start
  */
-async function installSettings(store, ids, machine, on, { own, ...start }) {
-  const hasOwn = ids.some((id) => hasOwnSettings(machine ?? store.machines.get(id)));
-  const [{ presets }, installers, lastTask] = await Promise.all([api.presets(), loadInstallers(),
-    machine && store.tasks.has(machine.task_id) ? api.task(machine.task_id) : undefined]);
-  return new BatchSettings(store, ids, { ...start, presets, installers, own: hasOwn ? own : undefined, machine, lastTask }, on);
+async function installSettings(store, ids, machine, on, start) {
+  const [known, { presets }, installers] = await Promise.all([api.installForm({ machines: ids(), start }), api.presets(), loadInstallers()]);
+  return new BatchSettings(store, ids, { known, presets, installers, machine, isRepair: Boolean(start.repair) }, on);
 }
 
 /** @param {unknown} e @returns {never} */

@@ -8,7 +8,8 @@ import { manual } from '../lib/manual.js';
 import { card, empty } from '../lib/page.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { plural } from '../lib/text.js';
-import { named, openForm, replacing, storedIn } from './parts.js';
+import { saving, storedIn } from '../lib/conflicts.js';
+import { named, openForm } from './parts.js';
 import { View } from './view.js';
 
 /** @import { App } from '../main.js' */
@@ -56,7 +57,7 @@ function edit(view, old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
   const select = textInput({ value: old?.select, required: true, maxLength: 2000, placeholder: 'rack=r7 role=web' });
   const expect = textInput({ value: old?.expect, required: true, maxLength: 2000, placeholder: 'nvme=2 memory=256G links=2x25G' });
-  const save = replacing('expectation', old, storedIn('expectations'));
+  const save = saving({ noun: 'expectation', opened: old, read: storedIn('expectations') });
   openForm({
     title: old ? `Edit expectation ${old.name}` : 'Add an expectation', button: 'Save expectation', wide: true, done: view.reload,
     body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
@@ -65,7 +66,7 @@ function edit(view, old) {
       h('p', null, manual('reference/filters#hardware', 'Hardware field reference'))],
     save: () => {
       const chosenName = name.value.trim(), filters = { select: select.value, expect: expect.value };
-      return save(chosenName, (version) => callIf(version, 'PUT', pathOf(chosenName), filters));
+      return save(chosenName, filters, (version, fields) => callIf(version, 'PUT', pathOf(chosenName), fields));
     },
   });
 }

@@ -1,7 +1,6 @@
 // What the tabs of Settings share: a dialog with a form, and a few ways to show things.
 
-import { call, Refused } from '../client/api.js';
-import { isVersionConflict } from '../client/versions.js';
+import { Refused } from '../client/api.js';
 import { show } from '../lib/dialogs.js';
 import { showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -40,38 +39,6 @@ export function openForm({ title, body, button, save, done, wide = false }) {
 
 /** A refusal of the page's own, for a field. @param {string} location @param {string} message */
 export const refusal = (location, message) => new Refused(409, { detail: message, errors: [{ location, message }] });
-
-/**
- * Returns the function with which a form saves an object. It passes put the version to send, and explains a conflict.
- * After that, saving again overwrites the other user's change, but never brings back what they deleted.
- * @param {string} noun
- * @param {{version?: string}|undefined} opened what the form began with; undefined for a new object
- * @param {(name: string) => Promise<{version?: string}|undefined>} read finds the stored object
- * @returns {(name: string, put: (version: string|undefined) => Promise<any>) => Promise<any>}
- */
-export function replacing(noun, opened, read) {
-  let version = opened?.version;
-  return async (name, put) => {
-    try {
-      return await put(version);
-    } catch (e) {
-      if (!isVersionConflict(e)) throw e;
-    }
-    if (!opened) throw refusal('name', `The ${noun} ${name} already exists. Choose another name.`);
-    const stored = await read(name);
-    version = stored?.version ?? version;
-    const detail = stored
-      ? `Another user changed the ${noun} ${name} after you opened it. Cancel to keep their change, or save again to overwrite it.`
-      : `Another user deleted the ${noun} ${name} after you opened it. Nothing was saved.`;
-    throw new Refused(412, { detail });
-  };
-}
-
-/** Returns a function that finds an object by its name. @param {string} list the name of both the route and its field */
-export const storedIn = (list) => async (/** @type {string} */ name) => {
-  const response = await call('GET', `/${list}`);
-  return response[list].find((/** @type {{name: string}} */ one) => one.name === name);
-};
 
 /** A tick or a radio button, with a sentence under its name. @param {HTMLInputElement} input @param {string} label @param {string} says */
 export function option(input, label, says) {

@@ -80,7 +80,7 @@ class PolicyForm {
     this.discard = h('button', { type: 'button', onclick: () => this.#discard() }, 'Discard');
     this.save = h('button.primary', { type: 'submit' }, 'Save changes');
     this.bar = h('div.actions.save-bar', null, this.save, this.discard, this.status);
-    this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
+    this.form = h('form.settings-tab', { hidden: true, data: { transient: '' }, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
         card({ title: 'Approvals', says: ['No disk is erased without approval. ', manual('safeguards')] }, approvals.map((s) => s.el)),
         h('div.settings-tab', null,
@@ -118,6 +118,7 @@ class PolicyForm {
     }
     this.save.disabled = Boolean(why) || !edited || this.#saving;
     this.discard.hidden = !edited;
+    this.form.toggleAttribute('data-unsaved', edited);
     this.bar.classList.toggle('pending', edited);
     const status = `${edited ? 'You have unsaved changes.' : this.#lastChange()} ${why}`;
     keep(this.status, status, () => status);

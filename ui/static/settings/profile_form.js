@@ -1,11 +1,12 @@
 // The dialog that adds or changes a profile.
 
-import { callIf } from '../client/api.js';
+import { call, callIf } from '../client/api.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
-import { guardUnsavedText } from '../lib/unsaved.js';
-import { openForm, option, replacing, storedIn } from './parts.js';
+import { showWarnings } from '../lib/dialogs.js';
+import { saving } from '../lib/conflicts.js';
+import { openForm, option } from './parts.js';
 import { FilesField } from './profile_files.js';
 
 /** @import * as API from '../types.js' */
@@ -75,9 +76,13 @@ export function editProfile(old, done) {
   kind.addEventListener('change', showParts);
   showParts();
 
-  const save = replacing('profile', old, storedIn('profiles'));
-  const dialog = openForm({
-    title: old ? `Edit boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
+  const save = saving({ noun: 'profile', opened: old, read: readProfile });
+  openForm({
+    title: old ? `Edit boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true,
+    done(/** @type {API.Profile} */ saved) {
+      done();
+      showWarnings(saved.name, saved.warnings);
+    },
     body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Type', kind)), field('text', 'Description', text),
       option(erases, 'May write to disks', 'Booting this profile requires approval, like an install. Clear this option only if you are sure that it never writes to a disk.'),
       h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],
@@ -86,10 +91,12 @@ export function editProfile(old, done) {
       const profile = { name: name.value.trim(), kind: kind.value, text: text.value.trim(), erases: erases.checked };
       for (const part of parts.filter((p) => p.of.includes(profile.kind))) profile[part.key] = await part.read(signal);
       signal.throwIfAborted();
-      return save(profile.name, (version) => callIf(version, 'POST', '/profiles', profile));
+      return save(profile.name, profile, (version, fields) => callIf(version, 'POST', '/profiles', fields));
     },
   });
-  let isEdited = false;
-  dialog.addEventListener('input', () => { isEdited = true; });
-  guardUnsavedText(dialog, () => isEdited);
+}
+
+/** The list has only a part of each profile. @param {string} name */
+function readProfile(name) {
+  return call('GET', `/profiles/${encodeURIComponent(name)}`).catch((e) => (e.status === 404 ? undefined : Promise.reject(e)));
 }

@@ -3,7 +3,8 @@
 import { call, callIf } from '../client/api.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
-import { openForm, option, replacing } from './parts.js';
+import { saving } from '../lib/conflicts.js';
+import { openForm, option } from './parts.js';
 
 /** @import * as API from '../types.js' */
 
@@ -24,7 +25,7 @@ export function editProvider(sso, done) {
   const minutes = textInput({ type: 'number', required: true, min: 1, max: 720, value: sso.access_minutes ?? 60 });
   const scopes = textInput({ value: (sso.scopes ?? []).join(' ') }), ca = textArea(sso.ca ?? '', 3);
   const secretHint = sso.has_secret ? 'Leave empty to keep the current secret, unless you change the issuer or client ID.' : 'Leave empty for a public client. The secret is never shown again.';
-  const save = replacing('identity provider', sso, () => call('GET', '/sso'));
+  const save = saving({ noun: 'identity provider', opened: sso, read: () => call('GET', '/sso'), secrets: ['client_secret'] });
   openForm({
     title: sso.issuer ? 'Edit the identity provider' : 'Set up an identity provider', button: 'Save', wide: true, done,
     body: [
@@ -40,11 +41,11 @@ export function editProvider(sso, done) {
         option(consent, 'Prompt for consent at each sign-in', 'Some providers require this to issue a refresh token.'),
         sso.has_secret && option(noSecret, 'Remove the client secret', 'Use this if the client is now a public client.'))),
     ],
-    save: () => save('settings', (version) => callIf(version, 'PUT', '/sso', {
+    save: () => save('settings', {
       issuer: issuer.value.trim(), client_id: client.value.trim(), client_secret: noSecret.checked ? '' : secret.value.trim() || undefined,
       admin_groups: linesOf(admins), operator_groups: linesOf(operators), holder_groups: linesOf(holders), viewer_groups: linesOf(viewers), groups_claim: claim.value.trim(),
       access_minutes: minutes.valueAsNumber, ca: ca.value.trim(), scopes: scopes.value.split(/[\s,]+/).filter(Boolean), ask_consent: consent.checked,
-    })),
+    }, (version, fields) => callIf(version, 'PUT', '/sso', fields)),
   });
 }
 

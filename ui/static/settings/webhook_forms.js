@@ -7,7 +7,8 @@ import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { openWith } from '../lib/sheet.js';
-import { openForm, option, refusal, replacing, storedIn } from './parts.js';
+import { saving, storedIn } from '../lib/conflicts.js';
+import { openForm, option, refusal } from './parts.js';
 
 /** @import * as API from '../types.js' */
 
@@ -18,7 +19,10 @@ export const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
 export const testProblems = new Map();
 
 /** @param {API.Webhook} [hook] */
-const saving = (hook) => replacing('webhook', hook, storedIn('webhooks'));
+const savingHook = (hook) => saving({ noun: 'webhook', opened: hook, read: storedIn('webhooks'), fieldsOf, secrets: ['url'] });
+
+/** @param {API.Webhook} hook */
+const fieldsOf = ({ events }) => ({ events: events?.length ? events : ['all'] });
 
 /** @param {(groups: API.EventGroup[]) => unknown} open */
 const withGroups = (open) => openWith([call('GET', '/webhook-events')], (/** @type {API.WebhookEvents[]} */ [events]) => open(events.groups));
@@ -53,14 +57,14 @@ function eventsField(groups, chosen = []) {
 export function addWebhook(done) {
   withGroups((groups) => {
     const name = textInput({ required: true, autocapitalize: 'none', maxLength: 64 });
-    const url = urlField(), events = eventsField(groups, ['failures']), save = saving();
+    const url = urlField(), events = eventsField(groups, ['failures']), save = savingHook();
     openForm({
       title: 'Add a webhook', button: 'Add webhook', wide: true,
       body: [h('div.pair', null, field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), url.el), events.el],
       save: () => {
         const chosenName = name.value.trim();
         const target = { url: url.input.value, events: events.read() };
-        return save(chosenName, (version) => callIf(version, 'PUT', pathOf(chosenName), target));
+        return save(chosenName, target, (version) => callIf(version, 'PUT', pathOf(chosenName), target));
       },
       done: (hook) => showSecret(hook, done),
     });
@@ -69,22 +73,22 @@ export function addWebhook(done) {
 
 /** @param {API.Webhook} hook @param {() => void} done */
 export function changeURL(hook, done) {
-  const url = urlField(), save = saving(hook);
+  const url = urlField(), save = savingHook(hook);
   openForm({
     title: `Change URL for ${hook.name}`, button: 'Change URL and secret',
     body: [h('p', null, `This webhook currently sends to ${hook.host}. Changing the URL generates a new secret. Selected events and pending deliveries are kept.`), url.el],
-    save: () => save(hook.name, (version) => callIf(version, 'PUT', pathOf(hook.name), { url: url.input.value })),
-    done: (changed) => showSecret(changed, done),
+    save: () => save(hook.name, { url: url.input.value }, (version, fields) => callIf(version, 'PUT', pathOf(hook.name), fields)),
+    done: (changed) => (changed.secret ? showSecret(changed, done) : done()), // the user may have kept another user's URL
   });
 }
 
 /** @param {API.Webhook} hook @param {() => void} done */
 export function chooseEvents(hook, done) {
   withGroups((groups) => {
-    const events = eventsField(groups, hook.events), save = saving(hook);
+    const events = eventsField(groups, hook.events), save = savingHook(hook);
     openForm({
       title: `Select events for ${hook.name}`, button: 'Save events', wide: true, body: [events.el], done,
-      save: () => save(hook.name, (version) => callIf(version, 'PATCH', pathOf(hook.name), { events: events.read() })),
+      save: () => save(hook.name, { events: events.read() }, (version, fields) => callIf(version, 'PATCH', pathOf(hook.name), fields)),
     });
   });
 }

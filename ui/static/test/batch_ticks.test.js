@@ -30,7 +30,7 @@ test('the only machine starts selected despite its data, but not with a concern 
   assert.equal(ticked(data), '');
 });
 
-test('only the checkbox of an install that is known to fail sends the override, and a fix selects it again', () => {
+test('selecting an install that is known to fail overrides nothing, and a fix selects it again', () => {
   const failing = row('db', { will_fail: ['no SSH key'] });
   const ticks = review(row('web'), failing);
   assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['web', undefined]);
@@ -39,7 +39,14 @@ test('only the checkbox of an install that is known to fail sends the override, 
   ticks.take([row('web'), failing], true);
   assert.equal(ticked(ticks), 'web');
   ticks.set((one) => one.machine_id === 'db', true);
-  assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['db web', true]);
+  assert.deepEqual([ticked(ticks), ticks.approval().allow_lockout], ['db web', undefined]);
+});
+
+test('a selected machine that boots stays selected, unless it has something to lose', () => {
+  const off = { ...noPlan, restart: true };
+  const ticks = review(row('blank', off), row('data', off));
+  assert.equal(ticks.take([row('blank'), row('data', { has_data: true })], false), true);
+  assert.equal(ticked(ticks), 'blank');
 });
 
 test('what changes, goes or arrives while the table is read is not ticked', () => {

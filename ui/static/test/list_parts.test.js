@@ -29,7 +29,7 @@ test('whatever the labels say, a tick finds as many machines as the menu has cou
   const junk = () => `a${Array.from({ length: random(4) }, () => 'Aa ,"\'*=:-机'[random(11)]).join('')}`;
   const rows = Array.from({ length: 200 }, (_, i) => row(`n${i}`, {
     labels: { k: junk(), state: junk() }, protected: i % 3 === 0, installed: { image: `tiny-${i % 11}` }, power: { state: ['on', 'off'][i % 3] },
-    summary: { product: junk(), firmware: 'uefi' },
+    summary: { product: junk(), firmware: 'uefi', bios_version: `2.${i % 12}`, bmc_version: `7.1 build ${i % 11}` },
     hardware: { memory_bytes: (1 + i % 4) * 2 ** 29, cores: i % 5, switches: ['leaf-1', 'leaf-1'], arch: ['amd64', 'arm64'][i % 2],
       gpus: [{ count: 8, maker: 'NVIDIA', id: '10de:2330' }, { count: 1, id: '1d95:0600' }].slice(i % 3) },
   }));
