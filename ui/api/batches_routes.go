@@ -104,7 +104,13 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	if in.Body.Arrivals > 0 {
 		return s.reviewArrivals(ctx, d, in.Body, selected)
 	}
-	return &reviewOut{s.review(ctx, d)}, nil
+	review := s.review(ctx, d)
+	if in.Body.ShowAnswers {
+		if err := d.addAnswers(ctx, &review); err != nil {
+			return nil, err
+		}
+	}
+	return &reviewOut{review}, nil
 }
 
 func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatch }) (*batchOut, error) {

@@ -62,6 +62,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 	routes := map[string]string{
 		"/api/v1/tasks":                   "GET HEAD POST",
 		"/api/v1/tasks/t-99":              "GET HEAD DELETE",
+		"/api/v1/tasks/t-99/answers":      "GET HEAD",
 		"/api/v1/tasks/t-99/approve":      "PUT",
 		"/api/v1/tasks/t-99/cancel":       "POST",
 		"/api/v1/tasks/t-99/retry":        "POST",

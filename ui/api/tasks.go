@@ -70,6 +70,7 @@ func (s *Server) taskRoutes() {
 	route(s, http.MethodGet, "/tasks", 200, auth.Viewer, "List tasks, newest first", s.listTasks)
 	route(s, http.MethodPost, "/tasks", 201, auth.Holder, "Create a task, and optionally approve it", locatingErrors(s, s.createTask))
 	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "Get a task", s.getTask)
+	route(s, http.MethodGet, "/tasks/{id}/answers", 200, auth.Operator, "Get the answer files and kernel arguments of an open task's installer", s.getAnswers)
 	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
 	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Holder, "Approve or reject a task's plan", s.decideTask)
 	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Holder, "Cancel a task", s.cancelTask)

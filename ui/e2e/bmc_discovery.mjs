@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { discardDialog } from './act.mjs';
 import { launch } from './browser.mjs';
 
 const [link, password, shots, network, redfishPort, ipmiPort] = process.argv.slice(2);
@@ -80,7 +81,7 @@ async function discoverAgainAndCancel() {
   await scan(network);
   await sees('dialog td', 'already assigned to known-3');
   await sees('dialog [data-confirm]', 'Send the password to 2 hosts');
-  const [ended] = await Promise.all([page.waitForResponse((r) => r.request().method() === 'DELETE'), page.keyboard.press('Escape')]);
+  const [ended] = await Promise.all([page.waitForResponse((r) => r.request().method() === 'DELETE'), discardDialog(page)]);
   assert.equal(ended.status(), 204);
 }
 

@@ -6,6 +6,7 @@ import { launch } from './browser.mjs';
 import { key } from './mixed_rack.mjs';
 import { startNode } from './node.mjs';
 import { actOnSelection } from './selection.mjs';
+import { shoot } from './shoot.mjs';
 
 const browser = await launch();
 after(() => browser.close());
@@ -78,6 +79,26 @@ async function install(node, machines, settings) {
   const plans = review.machines.map(({ machine_id, hostname, plan_hash }) => ({ machine_id, hostname, plan_hash }));
   return node.api('batches', { settings, plans, confirm: plans.length });
 }
+
+test('the review shows each machine’s answer files, of a draft and of a waiting task', async (t) => {
+  const node = await startRack();
+  const page = await visit(t, node, '#/');
+  await installSelected(page, ['m-1', 'm-2']);
+  await page.selectOption('#f-image', 'profile pve');
+  await sees(page, 'dialog [data-confirm]', 'Erase and install profile pve');
+  await page.click('#answers summary');
+  await sees(page, '#answers pre', /wwn-0x5002538e00001000 lab-1 ssh-ed25519 .* http:\/\/NODE\/up\/TOKEN/s);
+  await page.selectOption('#answers select', 'lab-2');
+  await sees(page, '#answers pre', 'wwn-0x5002538e00002000 lab-2');
+  await shoot(page, 'answers', '#answers pre >> nth=-1');
+  await page.keyboard.press('Escape');
+
+  await node.api('tasks', { machine_id: 'm-3', settings: { profile: 'pve' } });
+  await go(page, '#/m/m-3');
+  await act(page, 'approve');
+  await page.click('#answers summary');
+  await sees(page, '#answers pre', 'wwn-0x5002538e00003000 lab-3');
+});
 
 test('a cluster without images installs a selection with an installer, and reinstalls from it', async (t) => {
   const node = await startRack({ noImages: true });

@@ -70,6 +70,9 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		notes.Drop("NO PXE")
 	}
 	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits), review.Notices...)
+	for _, m := range review.Machines {
+		showAnswers(w, m.Name, m.Answers)
+	}
 }
 
 // withUntouched returns the cells of a review's row. Scripts rely on the last column, UNTOUCHED. A terminal leaves it

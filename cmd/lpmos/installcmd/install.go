@@ -214,6 +214,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	confirm.SelectFlag(cmd, &filter)
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
+	showAnswersFlag(cmd, &req.ShowAnswers)
 	nextBootFlag(cmd, &flags.nextBoot)
 	cmd.Flags().BoolVar(&prepares, "prepare", false, "add missing drivers, firmware and RAID support to a copy of the image (admins on Linux; uses sudo)")
 	UserDataFlags(cmd)
@@ -225,6 +226,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	if !reinstall {
 		followFlag(cmd, &req.Arrivals)
+		cmd.MarkFlagsMutuallyExclusive("follow", "show-answers")
 		addStandalone(node, cmd)
 	}
 	rolling.add(cmd)

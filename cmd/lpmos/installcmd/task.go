@@ -33,7 +33,7 @@ func TaskCommand(node *cli.Node) *cobra.Command {
 }
 
 func taskShow(node *cli.Node) *cobra.Command {
-	var whole bool
+	var whole, withAnswers bool
 	cmd := &cobra.Command{Use: "show TASK", Short: "Show a task with its plan and log", Args: cli.Exactly(1, cli.TaskArgument),
 		Example: `  lpmos task show web-14`,
 		RunE: node.WithTask(cli.OpenOrLatestTask, func(cmd *cobra.Command, c *client.Client, id string) error {
@@ -41,9 +41,24 @@ func taskShow(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
+			shown := struct {
+				types.Task
+				Answers *types.Answers `json:"answers,omitempty"`
+			}{Task: t}
+			if withAnswers {
+				answers, err := c.Answers(cmd.Context(), t.ID)
+				if err != nil {
+					return err
+				}
+				shown.Answers = &answers
+			}
+			return node.Print(cmd.OutOrStdout(), shown, func(w io.Writer) {
+				showTask(w, t, whole)
+				showAnswers(w, t.MachineName, shown.Answers)
+			})
 		})}
 	showUserDataFlag(cmd, &whole)
+	showAnswersFlag(cmd, &withAnswers)
 	return cmd
 }
 

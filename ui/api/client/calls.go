@@ -54,6 +54,11 @@ func (c *Client) Task(ctx context.Context, id string) (types.Task, error) {
 	return get[types.Task](ctx, c, segment("tasks", id))
 }
 
+// Answers is what the installer of an open task gets.
+func (c *Client) Answers(ctx context.Context, task string) (types.Answers, error) {
+	return get[types.Answers](ctx, c, segment("tasks", task)+"/answers")
+}
+
 // PollTask is Task for a caller that follows the status or progress. It may leave out what the task list does: the
 // hardware, the user data and the review, for which the node would have to parse the user data.
 func (c *Client) PollTask(ctx context.Context, machineID, id string) (types.Task, error) {

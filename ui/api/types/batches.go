@@ -18,6 +18,8 @@ type BatchRequest struct {
 	Restart     bool           `json:"restart,omitempty" doc:"If a machine is not running the agent, use its last inventory for the plan and reboot it after approval"`
 	Roll        *Roll          `json:"roll,omitempty"`
 
+	ShowAnswers bool `json:"show_answers,omitempty" doc:"Return the answers field for each machine that gets an installer. Needs the operator role, and has no effect with arrivals"`
+
 	NextBoot      bool `json:"next_boot,omitempty" doc:"Use each machine's last inventory for the plan, and start at its next network boot. No machine is rebooted or powered on"`
 	WithinSeconds int  `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"With next_boot, how long the approval lasts. Defaults to the policy's approval life"`
 
@@ -107,6 +109,7 @@ type ReviewRow struct {
 	Image        string         `json:"image,omitempty"`
 	Profile      string         `json:"profile,omitempty" doc:"Boot profile whose installer writes the OS. The image field is then the word profile and this name"`
 	NoReport     bool           `json:"no_report,omitempty" doc:"Whether the task ends when the installer starts, because its profile does not report"`
+	Answers      *Answers       `json:"answers,omitempty" doc:"What the installer gets. Only returned with show_answers"`
 	TaskID       string         `json:"task_id,omitempty" doc:"ID of the machine's existing task, whose settings are used"`
 	Replaces     string         `json:"replaces,omitempty" doc:"ID of the machine's unapproved task, which the new task replaces"`
 	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash that identifies the plan. Send it back to approve the plan. Omitted if the machine has a problem or must netboot first"`

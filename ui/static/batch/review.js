@@ -14,6 +14,7 @@ import { h, keep } from '../lib/html.js';
 import { facts, openWith } from '../lib/sheet.js';
 import { plural, span, when } from '../lib/text.js';
 import { heldText, holderName } from '../pools/words.js';
+import { answerFiles } from '../review/answers.js';
 import { AnyContents } from '../review/any_contents.js';
 import { SecondPerson } from '../review/approval.js';
 import { Confirmation } from '../review/confirmation.js';
@@ -74,6 +75,7 @@ class ReviewDialog {
   volumes = h('div');
   removals = h('div');
   powerOn = h('div');
+  answers = h('div.split-shown');
   /** @type {subjects.Review|undefined} */ review;
   /** The table is out of date until the reader's last edit is answered. */
   edits = 1;
@@ -121,7 +123,7 @@ class ReviewDialog {
       title: subject.title, cancel: 'Close',
       body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.volumes, this.powerOn, this.prepare, this.groups.summary, this.notices.warnings,
         this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el, this.override.el],
-      [subject.form, this.shown]),
+      [subject.form, this.shown, this.answers]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
       closed: () => {
         this.follower.stop();
@@ -187,6 +189,7 @@ class ReviewDialog {
     this.paintNotices();
     this.paintRemovals();
     this.paintRepair();
+    this.paintAnswers();
     const off = review?.machines.filter((row) => row.awaited?.power_on) ?? [];
     keep(this.powerOn, off.map((row) => row.machine_id), () => powerOnOffer(off, (request) => this.attempt(request)));
     const notes = commonNotes(review?.machines ?? []);
@@ -200,6 +203,14 @@ class ReviewDialog {
     keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Deselected because the plan changed: '), someOf(changed)));
     this.groups.paint(Boolean(review?.roll));
     this.paintFooter();
+  }
+
+  paintAnswers() {
+    const { review } = this, mayRead = ['operator', 'admin'].includes(this.app.socket.who?.role ?? '');
+    const rows = review?.machines.filter((row) => mayRead && row.profile) ?? [];
+    this.answers.hidden = !rows.length;
+    keep(this.answers, rows.map((row) => [row.machine_id, row.hostname, row.plan_hash, row.settings_hash]),
+      () => review && rows.length > 0 && answerFiles(rows, subjects.answersLoader(review)));
   }
 
   paintRemovals() {

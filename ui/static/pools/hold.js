@@ -170,7 +170,7 @@ export function handBack(m) {
   ask('return', {
     title: `Return ${m.name} to pool ${m.pool}?`, button: 'Return and erase', danger: true,
     says: [standing(m, Date.now()), 'The machine will be shut down and all of its disks erased. This cannot be undone.'],
-    body: [field('name', `Type ${m.name} to confirm`, typed)],
+    body: [h('div', { data: { transient: '' } }, field('name', `Type ${m.name} to confirm`, typed))],
     run: () => {
       if (typed.value.trim() !== m.name) throw new Error(`The name does not match. Type ${m.name} to confirm.`);
       return call('POST', `/machines/${m.id}/return`, { allocation_id: m.state === 'held' ? m.allocation?.id : undefined });

@@ -96,6 +96,18 @@ async function installSettings(store, ids, machine, on, start) {
   return new BatchSettings(store, ids, { known, presets, installers, machine, isRepair: Boolean(start.repair) }, on);
 }
 
+/** A draft's hostnames depend on all of its machines, so it is planned again as a whole. @param {Review} review */
+export function answersLoader({ request, machines: rows, roll }) {
+  /** @type {API.Review|undefined} */
+  let filledIn;
+  /** @param {API.ReviewRow} row @returns {Promise<API.Answers>} */
+  return async (row) => {
+    if (!request) return call('GET', `/tasks/${encodeURIComponent(row.task_id ?? '')}/answers`);
+    filledIn ??= await api.planBatch({ ...request, machines: rows.map((each) => each.machine_id), roll, restart: true, show_answers: true });
+    return filledIn?.machines.find((each) => each.machine_id === row.machine_id)?.answers ?? { problem: 'the machine has changed' };
+  };
+}
+
 /** @param {unknown} e @returns {never} */
 function throwInFormWords(e) {
   if (e instanceof Refused) {
