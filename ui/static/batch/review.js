@@ -122,8 +122,8 @@ class ReviewDialog {
     this.dialog = show({
       title: subject.title, cancel: 'Close',
       body: split([this.wrong, this.refusal, standing, this.notices.problems, this.removals, this.repair, this.volumes, this.powerOn, this.prepare, this.groups.summary, this.notices.warnings,
-        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el, this.override.el],
-      [subject.form, this.shown, this.answers]),
+        this.secondNote, this.about, this.groups.el, this.layouts, this.notices.routine, this.age, this.anyContents.el, this.override.el, this.answers],
+      [subject.form, this.shown]),
       buttons: [this.reject, this.later, this.confirmation.el, this.go],
       closed: () => {
         this.follower.stop();
