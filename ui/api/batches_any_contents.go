@@ -131,10 +131,10 @@ func (d *batchDraft) approveAnyContents(plans []fleet.BatchPlan) {
 func (d *batchDraft) checkInstallerDisks(st *fleet.State) {
 	for _, row := range d.rows {
 		m, t := row.machine, row.task
-		if row.err != nil || m == nil || !t.InAdvance || t.Plan == nil || t.Approval != nil {
+		if row.err != nil {
 			continue
 		}
-		unread := m.UnreadInstallerDisks(t.Plan)
+		unread := unreadInstallerDisks(m, t)
 		i := slices.IndexFunc(unread, func(id wire.DiskID) bool { return !d.canApproveByIdentity(st, m, id) })
 		switch {
 		case i >= 0:
@@ -144,4 +144,15 @@ func (d *batchDraft) checkInstallerDisks(st *fleet.State) {
 			row.warnings = append(row.warnings, flagWarning("Disks must be approved with any contents", text, "this requires --any-contents", ""))
 		}
 	}
+}
+
+// unreadInstallerDisks returns the disks that the task's approval would have to cover with any contents. m may be nil.
+func unreadInstallerDisks(m *fleet.Machine, t *fleet.Task) []wire.DiskID {
+	if m == nil || t.Plan == nil {
+		return nil
+	}
+	if !t.InAdvance || t.Approval != nil {
+		return nil
+	}
+	return m.UnreadInstallerDisks(t.Plan)
 }

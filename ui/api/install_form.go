@@ -10,8 +10,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
-	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // A form shows what an install would apply if its request changed nothing, so that no client has to repeat the rules of
@@ -40,14 +38,14 @@ func (s *Server) installForm(ctx context.Context, in *struct{ Body types.Install
 	if preset != "" && st.Preset(preset) == nil {
 		return nil, fieldProblem("preset", noPreset(st, preset))
 	}
-	v := formOf(st, machines, preset, auth.Operator.Met(auth.CallerOf(ctx)))
+	v := formOf(st, machines, preset)
 	if start != nil {
 		v.Start, v.Corrects = new(startOfForm(st, machines, v, *start, former)), corrects
 	}
 	return &struct{ Body types.InstallForm }{v}, nil
 }
 
-func formOf(st *fleet.State, machines []*fleet.Machine, preset string, showsSecrets bool) types.InstallForm {
+func formOf(st *fleet.State, machines []*fleet.Machine, preset string) types.InstallForm {
 	v := types.InstallForm{Preset: preset}
 	v.OwnSettings = slices.ContainsFunc(machines, st.HasOwnSettings)
 	if defaultPreset := st.DefaultPreset(); !v.OwnSettings && defaultPreset != nil {
@@ -66,9 +64,6 @@ func formOf(st *fleet.State, machines []*fleet.Machine, preset string, showsSecr
 			} else {
 				sources[name] = "each machine's own settings"
 			}
-		}
-		if !showsSecrets && !usesSavedSettings(st, m, v.Preset) {
-			set = view.WithoutSecrets(set)
 		}
 		all = append(all, set)
 	}

@@ -37,8 +37,9 @@ func followNetBoxLabels(r *types.MachineRecord, m *fleet.Machine) {
 
 // followNetBoxAddresses takes from each machine the addresses that NetBox now has elsewhere, or has marked as not the
 // machine's own. An address that NetBox merely lacks stays, because somebody may have set it here.
-func followNetBoxAddresses(hosts []*listedHost) {
+func (s *Server) followNetBoxAddresses(hosts []*listedHost) {
 	heirs := map[netip.Addr]*listedHost{}
+	bmcHeirs := map[string]*listedHost{}
 	for _, h := range hosts {
 		if !h.row.IsFromNetBoxAPI() {
 			return
@@ -46,11 +47,20 @@ func followNetBoxAddresses(hosts []*listedHost) {
 		for _, ip := range h.listedIPs() {
 			heirs[ip] = h
 		}
+		if h.record.BMC != nil {
+			bmcHeirs[*h.record.BMC] = h
+		}
 	}
 	delete(heirs, netip.Addr{})
 	for _, h := range hosts {
-		if h.target != nil {
-			h.giveUpAddresses(heirs)
+		if h.target == nil {
+			continue
+		}
+		h.giveUpAddresses(heirs)
+		host := s.bmcHostOf(h.target)
+		if heir := bmcHeirs[host]; heir != nil && h.record.BMC == nil {
+			h.record.BMC = new("")
+			heir.takes = append(heir.takes, "takes the BMC address "+host+" from machine "+h.target.Name)
 		}
 	}
 }

@@ -41,18 +41,20 @@ func TestNetBoxAddressesAndInterfaces(t *testing.T) {
 		other        netboxmock.IP
 		want         string
 	}{
-		"a VIP":                 {nics: nics{netBoxNIC("e", 1, other, own)}, other: netboxmock.IP{Role: "vip"}, want: "[M1] " + own + " on M1"},
-		"a primary VRRP":        {nics: nics{netBoxNIC("e", 1, other)}, primary: other, other: netboxmock.IP{Role: "vrrp"}, want: "[M1] on M1"},
-		"a deprecated primary":  {nics: nics{netBoxNIC("e", 1, other, own)}, primary: other, other: netboxmock.IP{Status: "deprecated"}, want: "[M1] " + own + " on M1"},
-		"a reserved secondary":  {nics: nics{netBoxNIC("e", 1, other)}, other: netboxmock.IP{Status: "reserved", Role: "secondary"}, want: "[M1] " + other + " on M1"},
-		"a primary NAT":         {nics: nics{netBoxNIC("e", 1, other, own)}, primary: outside, want: "[M1] " + own + " on M1"},
-		"both sides of a NAT":   {nics: nics{netBoxNIC("e", 1, outside), netBoxNIC("f", 2, own)}, primary: outside, want: "[M1 M2] " + own + " on M2"},
-		"another host's NAT":    {nics: nics{netBoxNIC("e", 1, outside)}, primary: outside, want: "[M1] on M1"},
-		"an unlisted primary":   {nics: nics{netBoxNIC("e", 1)}, primary: other, want: "[M1] " + other + " on M1"},
-		"the OS's management":   {nics: nics{netBoxNIC("m1", 1, own), netBoxNIC("m2", 2, bmc)}, primary: own, oob: bmc, want: "[M1] " + own + " on M1 10.9.0.5"},
-		"only that":             {nics: nics{netBoxNIC("m1", 1, own)}, primary: own, want: "[M1] " + own + " on M1"},
-		"a BMC by its name":     {nics: nics{netBoxNIC("m1", 1, own), netBoxNIC("idrac", 2, bmc)}, want: "[M1] " + own + " on M1 10.9.0.5"},
-		"the only management":   {nics: nics{netBoxNIC("e", 1), netBoxNIC("m1", 2, bmc)}, want: "[M1] on M1 10.9.0.5"},
+		"a VIP":                {nics: nics{netBoxNIC("e", 1, other, own)}, other: netboxmock.IP{Role: "vip"}, want: "[M1] " + own + " on M1"},
+		"a primary VRRP":       {nics: nics{netBoxNIC("e", 1, other)}, primary: other, other: netboxmock.IP{Role: "vrrp"}, want: "[M1] on M1"},
+		"a deprecated primary": {nics: nics{netBoxNIC("e", 1, other, own)}, primary: other, other: netboxmock.IP{Status: "deprecated"}, want: "[M1] " + own + " on M1"},
+		"a reserved secondary": {nics: nics{netBoxNIC("e", 1, other)}, other: netboxmock.IP{Status: "reserved", Role: "secondary"}, want: "[M1] " + other + " on M1"},
+		"a primary NAT":        {nics: nics{netBoxNIC("e", 1, other, own)}, primary: outside, want: "[M1] " + own + " on M1"},
+		"both sides of a NAT":  {nics: nics{netBoxNIC("e", 1, outside), netBoxNIC("f", 2, own)}, primary: outside, want: "[M1 M2] " + own + " on M2"},
+		"another host's NAT":   {nics: nics{netBoxNIC("e", 1, outside)}, primary: outside, want: "[M1] on M1"},
+		"an unlisted primary":  {nics: nics{netBoxNIC("e", 1)}, primary: other, want: "[M1] " + other + " on M1"},
+		"the OS's management":  {nics: nics{netBoxNIC("m1", 1, own), netBoxNIC("m2", 2, bmc)}, primary: own, oob: bmc, want: "[M1] " + own + " on M1 10.9.0.5"},
+		"only that":            {nics: nics{netBoxNIC("m1", 1, own)}, primary: own, want: "[M1] " + own + " on M1"},
+		"a BMC by its name":    {nics: nics{netBoxNIC("m1", 1, own), netBoxNIC("idrac", 2, bmc)}, want: "[M1] " + own + " on M1 10.9.0.5"},
+		"the only management":  {nics: nics{netBoxNIC("e", 1), netBoxNIC("m1", 2, bmc)}, want: "[M1] on M1 10.9.0.5"},
+		"a disabled BMC port": {nics: nics{netBoxNIC("m1", 1, own), {Name: "idrac", Addresses: []string{bmc}, IsDisabled: true}}, oob: bmc,
+			want: "[M1] " + own + " on M1 10.9.0.5"},
 		"a port that is shared": {nics: nics{netBoxNIC("e", 1, bmc, own)}, primary: own, oob: bmc, want: "[M1] " + own + " on M1 10.9.0.5"},
 	} {
 		for _, version := range []string{"4.0", "4.7"} {
@@ -128,6 +130,25 @@ func TestAnAddressFollowsNetBoxOnlyIfConfirmed(t *testing.T) {
 		if out := importList(t, s, "?rename=true", move.to); out.Changed != 2 || both() != move.want {
 			t.Errorf("%s: got %s, want %s: %+v", name, both(), move.want, out.Rows)
 		}
+	}
+}
+
+func TestABMCAddressFollowsNetBoxOnlyIfConfirmed(t *testing.T) {
+	t.Parallel()
+	listWithBMCOn := func(device int) string {
+		devices := []netboxmock.Device{plannedDevice(1, netBoxNIC("e", 1)), plannedDevice(2, netBoxNIC("e", 2))}
+		devices[device].OutOfBandIP = "10.9.0.5/24"
+		return listOfDevices(t, devices...)
+	}
+	node, s := newEmptyServer(t)
+	importList(t, s, "", listWithBMCOn(0))
+	importList(t, s, "", listWithBMCOn(1))
+	if got := namedMachine(node, "d2").BMC; got != "" {
+		t.Errorf("d2 has taken the BMC %s without a confirmation", got)
+	}
+	importList(t, s, "?rename=true", listWithBMCOn(1))
+	if from, to := namedMachine(node, "d1").BMC, namedMachine(node, "d2").BMC; from != "" || to != "10.9.0.5" {
+		t.Errorf("d1 has the BMC %q, and d2 has %q", from, to)
 	}
 }
 

@@ -164,8 +164,18 @@ func (s *Server) reviewTask(ctx context.Context, v *types.Task, t *fleet.Task, m
 			refusal = cmp.Or(st.CheckFree(m, t.Spec.Settings, now), st.CheckArming(t, t.Restart, now))
 		})
 	}
+	var unread []wire.DiskID
+	if refusal == nil && t.Undecided() {
+		unread = unreadInstallerDisks(m, t)
+	}
+	if len(unread) > 0 { // only the approval of a batch can cover any contents
+		refusal = m.RefuseUnreadDisk(unread[0], fleet.IsFixedLocalDisk(m, unread[0]))
+	}
 	d := &batchDraft{rows: []*draftRow{{machine: m, task: t}}}
 	review := s.reviewOne(ctx, d, refusal)
+	if len(unread) > 0 {
+		review.row.AnyContents = &types.AnyContents{Required: true}
+	}
 	if refusal != nil {
 		review.notices = append(review.notices, view.Blocker(m, refusal.Error(), nil))
 	}

@@ -5,6 +5,7 @@ import { act, approveReview } from './act.mjs';
 import { launch } from './browser.mjs';
 import { key, startMixedRack } from './mixed_rack.mjs';
 import { startNode } from './node.mjs';
+import { actOnSelection } from './selection.mjs';
 import { shoot } from './shoot.mjs';
 
 const browser = await launch();
@@ -72,6 +73,47 @@ test('a reinstall after an installer cannot be approved until the node would acc
   assert.equal((await node.taskOf('m-2')).status, 'approved');
 });
 
+test('a waiting reinstall after an installer has the option that its approval needs', async (t) => {
+  const node = await startInstaller();
+  await node.step('installer-reports', ['m-2']);
+  await node.api('batches', { own_settings: true, restart: true, plans: [{ machine_id: 'm-2', power: 'none' }], confirm: 0 });
+  const page = await visit(t, node, 'm/m-2');
+  await act(page, 'approve');
+  await page.check('#any-contents');
+  await approveReview(page);
+  assert.equal((await node.taskOf('m-2')).status, 'approved');
+});
+
+test('user data that varies by machine can be cleared on all of them', async (t) => {
+  const node = await startMixedRack(), page = await visit(t, node, '');
+  for (const id of ['m-2', 'm-3']) await page.check(`tr[data-key="m/${id}"] input`);
+  await actOnSelection(page, 'install');
+  await shoot(page, 'clear', '[data-clear=user_data]');
+  await page.click('[data-clear=user_data]');
+  await page.selectOption('#f-image', 'debian-12');
+  await approveReview(page);
+  for (const id of ['m-2', 'm-3']) {
+    const task = await node.taskOf(id);
+    assert.deepEqual([task.status, task.user_data], ['approved', undefined]);
+  }
+});
+
+test('an edit of saved user data does not replace the newer text of its preset unasked', async (t) => {
+  const node = await startRack(), textOf = (version) => `#cloud-config\npackages: [${version}]\n`;
+  const savePreset = (version) => node.api('presets/web', { image: 'cloud', ssh_keys: [key], user_data: textOf(version) }, 'PUT');
+  await savePreset('first');
+  const task = await node.api('tasks', { machine_id: 'm-2', preset: 'web' });
+  await node.api(`tasks/${task.id}/approve`, { approved: true, plan_hash: task.plan_hash }, 'PUT');
+  await node.step('up', ['m-2']);
+  await savePreset('theirs');
+  const page = await visit(t, node, 'm/m-2');
+  await act(page, 'install');
+  await page.fill('#f-user_data', textOf('mine'));
+  await page.click('[data-do=save-user-data]');
+  await sees(page, '.conflict', 'theirs]');
+  assert.equal((await node.api('presets/web')).user_data, textOf('theirs'));
+});
+
 test('an installer that left a boot loop can be cancelled and installed again', async (t) => {
   const node = await startInstaller();
   await node.run('disk-loop', { machine: 2 });
@@ -84,13 +126,16 @@ test('an installer that left a boot loop can be cancelled and installed again', 
   await sees(page, 'dialog h2', 'nstall');
 });
 
-test('an image that is imported while the review is open can be chosen', async (t) => {
-  const node = await startRack(), page = await visit(t, node, 'm/m-2');
+test('an image that is imported while the review is open is offered, but not chosen', async (t) => {
+  const node = await startRack();
+  for (const name of ['debian-12', 'tiny']) await node.api(`images/${name}`, undefined, 'DELETE');
+  const page = await visit(t, node, 'm/m-2');
   await act(page, 'install');
   await page.fill('#f-ssh_keys', key);
+  await node.run('wait', { seconds: 1 }); // the newest image is listed first
   await node.run('file-servers', { machine: 1 });
-  await page.selectOption('#f-image', 'debian-13');
-  assert.equal(await page.inputValue('#f-ssh_keys'), key);
+  await page.waitForSelector('#f-image [value=debian-13]', { state: 'attached' });
+  assert.deepEqual([await page.inputValue('#f-image'), await page.inputValue('#f-ssh_keys')], ['cloud', key]);
 });
 
 for (const { name, place, open, field } of [

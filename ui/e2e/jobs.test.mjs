@@ -9,6 +9,7 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { discardDialog } from './act.mjs';
 import { launch } from './browser.mjs';
 import { startNode } from './node.mjs';
 
@@ -76,7 +77,7 @@ test('a truncated download is not saved', async (t) => {
   await page.click('text=Download backup…');
   await Promise.all([once(server, 'request', { signal: AbortSignal.timeout(30000) }), submit(passphrase)]);
   await page.waitForSelector('dialog [role=alert]:has-text("no file was saved")');
-  await page.keyboard.press('Escape');
+  await discardDialog(page);
 });
 
 test('the support bundle has the log, the configuration and the state', async () => {

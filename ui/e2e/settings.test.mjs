@@ -211,7 +211,7 @@ test('a profile is made of files, and a change keeps those that stay', async () 
   await page.setInputFiles('#f-files', file('ipxe.efi', 'unsigned'));
   await confirm();
   await sees('#w-files', 'is not a signed EFI program');
-  await escape();
+  await discardDialog(page);
   await choose('tool', 'Remove…');
   await confirm();
   await page.waitForSelector('tr:has-text("tool")', { state: 'detached' });

@@ -79,6 +79,22 @@ for (const [choice, disk] of [['mine', 'nvme'], ['theirs', 'ssd']]) {
   });
 }
 
+test('a network form and a network file are one conflict', async (t) => {
+  const node = await startNode({ machines: 1 }), file = 'version: 2\nethernets: {eth0: {dhcp4: true}}\n';
+  await node.api('presets/web', {}, 'PUT');
+  const page = await visit(t, node, 'presets');
+  await page.click('[aria-label="Edit web"]');
+  await page.$$eval('dialog details', (all) => all.forEach((el) => { el.open = true; }));
+  await page.fill('[id="f-network.vlan"]', '7');
+  await node.api('presets/web', { network_config: file }, 'PUT');
+  await save(page);
+  await page.check('.conflict [value=mine]');
+  await page.click('[data-do=merge]');
+  await page.waitForSelector('dialog:has-text("Edit preset")', { state: 'detached' });
+  const saved = await node.api('presets/web');
+  assert.deepEqual([saved.network, saved.network_config], [{ vlan: 7 }, undefined]);
+});
+
 test('the record form asks only about a label that both have changed', async (t) => {
   const node = await startNode({ machines: 1 });
   await node.api('machines/m-1', { labels: { rack: 'r1', role: 'web' } }, 'PUT');

@@ -206,8 +206,15 @@ func (r *reader) applyNetBoxRules(row *Row, cells []cell) {
 	row.nic.isDisabled = isNo(value(c.enabled))
 	if row.nic.isDisabled {
 		row.MACs, row.Address, row.Address6 = nil, "", ""
-	} else if r.hostNamed != nil && r.meaning(c.ips).field == "address" {
-		row.preferAddresses(r.hostNamed(row.NetBoxName()), splitList(value(c.ips)))
+	}
+	if r.hostNamed == nil || r.meaning(c.ips).field != "address" {
+		return
+	}
+	device, addresses := r.hostNamed(row.NetBoxName()), splitList(value(c.ips))
+	if row.nic.isDisabled {
+		row.noteOutOfBandIP(device, addresses)
+	} else {
+		row.preferAddresses(device, addresses)
 	}
 }
 
@@ -294,6 +301,13 @@ func (r *Row) preferAddresses(device Host, addresses []string) {
 		case same(ip, ipOf(device.Address6)):
 			r.Address6, r.nic.primary.Address6 = address, address
 		}
+	}
+}
+
+// noteOutOfBandIP is for a disabled interface. If it is the BMC's, no other interface must be taken for that.
+func (r *Row) noteOutOfBandIP(device Host, addresses []string) {
+	if slices.ContainsFunc(addresses, func(address string) bool { return same(ipOf(address), device.BMC) }) {
+		r.nic.primary.BMC = device.BMC
 	}
 }
 

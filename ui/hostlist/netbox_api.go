@@ -114,6 +114,7 @@ func (nic NetBoxInterface) row(device *Row, addresses []string) Row {
 	row.nic.isManagement = nic.IsManagement
 	row.nic.isDisabled = !nic.Enabled
 	if !nic.Enabled {
+		row.noteOutOfBandIP(device.Host, addresses)
 		return row
 	}
 	for _, address := range addresses {

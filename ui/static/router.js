@@ -49,7 +49,7 @@ export class Router {
   /** Stays on the page until the user agrees to lose its edits. @param {string} url the page's */
   async #askToLeave(url) {
     const wanted = location.href;
-    history.replaceState(null, '', url);
+    history.pushState(null, '', url);
     const dialogs = await this.app.load('lib/dialogs');
     if (!await dialogs?.askToDiscard()) return;
     discardEdits($('page'));

@@ -22,7 +22,7 @@ type InstallForm struct {
 	Preset      string `json:"preset,omitempty" doc:"For the request of the install"`
 	OwnSettings bool   `json:"own_settings,omitempty" doc:"For the request of the install. Set if a machine has saved settings or a preset in its record"`
 
-	Settings  fleet.Settings  `json:"settings" doc:"The settings that are the same for all machines. Only operators get a preset's user data"`
+	Settings  fleet.Settings  `json:"settings" doc:"The settings that are the same for all machines"`
 	Differing []string        `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
 	Sources   []SettingSource `json:"sources,omitempty"`
 	Fixed     []string        `json:"fixed,omitempty" doc:"Names of the settings that come from the machines' records, which no request can change"`

@@ -59,7 +59,7 @@ export function open(app, { machines: ids, erase = false, batch, task, pool, aft
   const subject = () => {
     if (raid) return raidChange(app.store, ids ?? [], raid, on);
     if (batch) return subjects.waitingBatch(app.store, batch);
-    if (task) return subjects.waitingTask(task);
+    if (task) return subjects.waitingTask(app.store, task);
     return pool ? subjects.pool(pool) : subjects.selection(app.store, ids ?? [], erase, on, { after, updates, from: repair?.from, profile });
   };
   const start = () => openWith([subject()], ([loaded]) => {

@@ -11,7 +11,7 @@ import { hasUnsaved, markSaved } from '../lib/typed.js';
 import { firstOS, osChoices, osOf } from '../install/installers.js';
 import { describeNetwork } from '../install/network_form.js';
 import { blanks, SettingsForm } from '../install/settings_form.js';
-import { sourceLines } from '../install/settings_sources.js';
+import { clearableOnAll, sourceLines } from '../install/settings_sources.js';
 import { StaticAddress } from '../install/static_address.js';
 import { offerPartUpdates } from '../presets/shared_parts.js';
 
@@ -28,10 +28,12 @@ export class BatchSettings {
   #base = {};
   /** The preset that the user has chosen, or "" for the node's choice. */
   #chosen = '';
-  /** The source preset's values from before the user began to edit them. @type {Settings} */
+  /** What can be saved to the source preset, from before the user began to edit it. @type {Settings} */
   #beforeEdits = {};
   /** The settings that the user has removed because the installer refuses them. @type {Set<string>} */
   #leftOut = new Set();
+  /** Those of them that the user has removed for any OS. @type {Set<string>} */
+  #clearedOnAll = new Set();
 
   /**
    * @param {API.Store} store @param {() => string[]} ids the machines
@@ -66,6 +68,7 @@ export class BatchSettings {
     if (this.address) this.form.network.address.parentElement.after(this.address.el);
     this.gist = h('span.soft');
     this.sources = h('p.soft', { id: 'sources' });
+    this.clear = h('div.actions');
     const oninput = () => {
       this.#paint();
       on.changed();
@@ -79,11 +82,11 @@ export class BatchSettings {
     const skipClear = (canEncrypt || this.skipClear.checked)
       && h('label.check', null, this.skipClear, 'Do not clear used disks before an encrypted install. Their old data stays readable.');
     this.repairNote = h('p.soft', { hidden: !isRepair }, 'The settings are copied from the waiting task.');
-    this.main = h('div.review-settings', { oninput }, this.choiceField, this.repairNote, this.sources, this.form.imageField,
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.repairNote, this.sources, this.clear, this.form.imageField,
       machine && [this.form.namesField, this.form.diskField], confirmation, this.form.keysField, this.userData);
     this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, skipClear, this.form.otherFields()));
     this.#fill({ ...blanks(Object.keys(known.settings)), ...start });
-    this.#beforeEdits = { ...this.#sourcePreset };
+    this.#beforeEdits = this.#unedited;
   }
 
   /** @param {API.Store} store */
@@ -109,6 +112,7 @@ export class BatchSettings {
     this.#chosen = name;
     this.repairNote.hidden = true;
     this.#startsOver = true;
+    this.form.diskIsChosen = false;
     this.#base = this.form.read(); // only later edits survive the answer
     this.on.changed();
   }
@@ -131,18 +135,24 @@ export class BatchSettings {
     const edits = this.#edits(), os = osOf(this.form.image.value);
     Object.assign(this, { known, presets });
     this.form.images = images;
+    // The OS stays as it is shown, also if the node no longer names one.
+    const hasSeveralOSes = known.differing?.some((name) => name === 'image' || name === 'profile');
+    const shown = { ...edits, ...hasSeveralOSes ? {} : firstOS(edits, known.settings, os) };
     if (this.#startsOver) {
       this.#startsOver = false;
       this.#leftOut.clear();
-      const hasSeveralOSes = known.differing?.some((name) => name === 'image' || name === 'profile');
-      this.#fill({ ...edits, ...hasSeveralOSes ? {} : firstOS(edits, known.settings, os) });
-      this.#beforeEdits = { ...this.#sourcePreset };
+      this.#clearedOnAll.clear();
+      this.#fill(shown);
+      this.#beforeEdits = this.#unedited;
       return;
     }
-    this.form.userData.keepEditsDuring(() => this.#fill(edits));
+    this.form.userData.keepEditsDuring(() => this.#fill(shown));
     const edited = Object.entries(this.#beforeEdits).filter(([name]) => name in this.#edits());
-    this.#beforeEdits = { ...this.#sourcePreset, ...blanks(Object.keys(this.#edits())), ...Object.fromEntries(edited) };
+    this.#beforeEdits = { ...this.#unedited, ...Object.fromEntries(edited) };
   }
+
+  /** Saved user data may be older than its preset's, and an edit of it must not replace the newer text unasked. */
+  get #unedited() { return { ssh_keys: this.#sourcePreset?.ssh_keys, user_data: this.known.settings.user_data }; }
 
   get #sourcePreset() { return this.presets.find((p) => p.name === this.known.source_preset); }
 
@@ -170,11 +180,18 @@ export class BatchSettings {
     this.on.changed();
   }
 
+  /** A setting that varies by machine has an empty field, so emptying it cannot say this. @param {string} name */
+  #clearOnAll(name) {
+    this.#clearedOnAll.add(name);
+    this.leaveOut(name);
+    this.form.image.focus(); // the button is about to go
+  }
+
   /** Another image or installer inherits again what the last one refused. */
   #restoreLeftOut() {
     if (!this.#leftOut.size) return;
-    const restored = [...this.#leftOut].filter((name) => !this.#has(this.form.read(), name)).flatMap(withAlternative);
-    this.#leftOut.clear();
+    const restored = [...this.#leftOut.difference(this.#clearedOnAll)].filter((name) => !this.#has(this.form.read(), name)).flatMap(withAlternative);
+    this.#leftOut = new Set(this.#clearedOnAll);
     this.#fill(Object.fromEntries(Object.entries(this.#edits()).filter(([name]) => !restored.includes(name))));
   }
 
@@ -199,14 +216,18 @@ export class BatchSettings {
     this.choice.value = known.preset ?? '';
     this.choiceField.hidden = !presets.length;
     this.form.userData.preset = this.#sourcePreset;
-    this.#base = this.form.show({ ...known, differing: known.differing?.filter((name) => !this.#leftOut.has(name)) }, edits);
+    this.#base = this.form.show({ ...known, differing: known.differing?.filter((name) => !this.#leftOut.has(name.replace('_config', ''))) }, edits);
     this.userData.open ||= this.form.userData.value !== '';
     this.#paint();
   }
 
   #paint() {
     const { known } = this, s = this.form.read(), edits = this.#edits();
-    const lines = sourceLines(known, Object.keys(edits));
+    const edited = [...Object.keys(edits), ...[...this.#leftOut].flatMap(withAlternative)];
+    const lines = sourceLines(known, edited), varying = clearableOnAll(known, edited);
+    keep(this.clear, varying, () => varying.map(([name, noun]) =>
+      h('button.small', { type: 'button', data: { clear: name }, onclick: () => this.#clearOnAll(name) }, `Clear ${noun} on all`)));
+    this.clear.hidden = !varying.length;
     keep(this.sources, lines, () => lines.join(' '));
     this.sources.hidden = !lines.length;
     this.address?.paint(Boolean(s.network?.static));

@@ -77,7 +77,8 @@ export class Ticks {
       if (sameDisk && sameTask && old.row.plan_hash === row.plan_hash && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       // A selected machine has booted, and has nothing to lose. The count of disks still has to be typed again.
-      if (old?.ticked && !old.row.plan_hash && !shutsDown(row) && isSafe(row)) continue;
+      const hasBooted = sameTask && !old.row.plan_hash && Boolean(row.plan_hash) && old.row.settings_hash === row.settings_hash;
+      if (hasBooted && old.ticked && !shutsDown(row) && isSafe(row)) continue;
       // A row that had a problem showed no power state, so its shutdown is not news.
       if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk || (!line.ticked && hasConcern(old.row))) { // a fix may have ended the concern

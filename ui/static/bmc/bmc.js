@@ -1,6 +1,7 @@
 // The dialogs in which an admin says where a machine's BMC is, and how to sign in to it.
 
 import { api } from '../client/api.js';
+import { settle } from '../lib/conflicts.js';
 import { ask } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -43,7 +44,10 @@ export function editBMC({ id, name }, bmc) {
   ask('bmc', {
     title: `BMC settings for ${name}`, button: 'Save and test',
     body: [field('address', 'Address', address, 'IP address or hostname in a BMC network (see Network → BMC networks). Use ipmi://HOST or redfish://HOST to set the protocol, or wol for Wake-on-LAN. For webhook+https://HOST/PATH, the password is the signing secret.'), moved, credential.fields],
-    run: () => api.putBMC(id, { address: address.value.trim(), ...credential.read() }),
+    async run() {
+      const merged = await settle(`BMC of ${name}`, bmc, { address: address.value.trim() }, await api.bmc(id));
+      return api.putBMC(id, { ...merged, ...credential.read() });
+    },
   });
 }
 

@@ -37,6 +37,8 @@ export const blanks = (names) => Object.fromEntries(names.map((name) => [name, u
 export class SettingsForm {
   /** Some of the machines are installed, so by default they keep their OS disk and their data disks. */
   reinstalls = false;
+  /** A disk that the user picks is named by the request, which permits more than a preset that has the same one. */
+  diskIsChosen = false;
   /** The settings in which the machines differ. @type {string[]} */
   #differing = [];
 
@@ -74,6 +76,7 @@ export class SettingsForm {
     this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'with kexec (skips POST)'),
       switchField('mirror', this.mirror, 'Mirror', 'the OS on two bootable disks (RAID 1)')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
+    if (disks) this.disk.addEventListener('input', () => { this.diskIsChosen = true; });
     this.othersField = field('erase_others', 'Other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
     this.userDataField = this.userData.el;
     this.firstBootFields = [this.network.el, h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
@@ -91,6 +94,7 @@ export class SettingsForm {
     const orEachOwn = (/** @type {string} */ name, /** @type {string} */ text) => (this.#differing.includes(name) ? eachOwn : text);
     this.keys.placeholder = orEachOwn('ssh_keys', 'ssh-ed25519 AAAA… one per line');
     this.userData.placeholder = orEachOwn('user_data', '#cloud-config');
+    this.others.options[0].text = orEachOwn('erase_others', 'Leave unchanged');
     this.names.placeholder = this.machine?.name ?? 'each machine’s name';
     const rule = orEachOwn('disk', this.reinstalls ? 'the current OS disk' : 'chosen automatically');
     if (this.disk.options) this.disk.options[0].text = rule;
@@ -174,6 +178,7 @@ export class SettingsForm {
     /** @type {Settings & Record<string, unknown>} */
     const shown = this.read();
     if (shown.profile !== base.profile) base = { ...base, also_disks: undefined }; // only the same profile inherits them
+    if (this.diskIsChosen && shown.disk) base = { ...base, disk: undefined };
     if (base.old_data) shown.old_data ??= 'keep'; // it cannot be disabled
     const changed = Object.fromEntries(Object.entries(shown).filter(([name, value]) => value && !isSame(value, base[name])));
     const wasOnForSome = (/** @type {string} */ name) => this.#differing.includes(name) && this.#boxes[name]?.indeterminate === false;
@@ -186,7 +191,6 @@ export class SettingsForm {
   read() {
     const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
     return {
-      ...blanks(['image', 'profile', 'network', 'network_config']), // so that a merge sees that one has been removed
       ...osOf(this.image.value),
       also_disks: words(this.alsoDisks),
       ssh_keys: keys.length ? keys : undefined,

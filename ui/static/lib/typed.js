@@ -4,7 +4,7 @@
 
 /** @typedef {HTMLInputElement|HTMLTextAreaElement} TextField */
 
-const textFields = 'textarea, input:is([type=text], [type=password], [type=url], [type=number], :not([type]))';
+const textFields = 'textarea, input:is([type=text], [type=password], [type=url], [type=number], [type=file], :not([type]))';
 
 /** What each field held before the user came to it. @type {WeakMap<TextField, string>} */
 const saved = new WeakMap();
@@ -29,11 +29,11 @@ addEventListener('beforeunload', (e) => {
   if ([...document.querySelectorAll('dialog[open], #page')].some(hasUnsaved)) e.preventDefault();
 });
 
-/** @param {Element} owner a dialog or the page */
+/** @param {Element|null} owner a dialog or the page, which the sign-in form replaces */
 export function hasUnsaved(owner) {
-  if (owner.matches('[data-transient]')) return false;
+  if (!owner || owner.matches('[data-transient]')) return false;
   const fields = [...typedIn.get(owner) ?? []].filter((field) => field.isConnected || owner.matches('dialog'));
-  return Boolean(owner.querySelector('[data-unsaved]')) || fields.some((field) => field.value.trim() && field.value !== saved.get(field));
+  return Boolean(owner.querySelector('[data-unsaved]')) || fields.some((field) => field.value !== (saved.get(field) ?? ''));
 }
 
 /** For a part of a form that stays open after it was saved or filled again. @param {Element} part */

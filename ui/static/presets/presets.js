@@ -12,7 +12,7 @@ import { menu, rule } from '../lib/menu.js';
 import { card, empty, pageHead } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
 import { groupBy } from '../list/lines.js';
-import { loadInstallers, osChoices } from '../install/installers.js';
+import { choiceOf, loadInstallers, osChoices, osOf } from '../install/installers.js';
 import { describeNetwork } from '../install/network_form.js';
 import { SettingsForm } from '../install/settings_form.js';
 import { names, presetUsers } from '../install/settings_users.js';
@@ -143,6 +143,12 @@ function edit(app, preset, isFirst = false) {
   return openWith([loadInstallers()], ([installers]) => showEditor(osChoices([...app.store.images.keys()], installers), preset, isFirst));
 }
 
+/** Settings that exclude each other are merged as one field. @param {Record<string, any>} preset */
+const withChoices = ({ image, profile, network, network_config: file, ...rest }) => ({ ...rest, image: choiceOf({ image, profile }), network: file || network });
+
+/** @param {Record<string, any>} fields */
+const fromChoices = ({ image, network, ...rest }) => ({ ...rest, ...osOf(image), [typeof network === 'string' ? 'network_config' : 'network']: network });
+
 /** @param {unknown} e */
 const showFailedOffer = (e) => show({ title: 'Saved, but not compared with the other presets', narrow: true, cancel: 'Close', body: errorNote(e) });
 
@@ -161,14 +167,14 @@ function showEditor(choices, preset, isFirst) {
   });
   dialog.classList.add('many');
   dialog.addEventListener('input', () => showError(dialog, wrong));
-  const replace = saving({ noun: 'preset', opened: preset.name ? preset : undefined, read: storedIn('presets') });
+  const replace = saving({ noun: 'preset', opened: preset.name ? preset : undefined, read: storedIn('presets'), fieldsOf: withChoices });
   dialog.addEventListener('submit', async () => {
     save.disabled = true;
     try {
       await form.userData.combine();
       const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
       /** @type {API.Preset} */
-      const saved = await replace(next.name, next, (version, fields) => api.putPreset({ ...fields, version }));
+      const saved = await replace(next.name, withChoices(next), (version, fields) => api.putPreset({ ...fromChoices(fields), version }));
       dialog.close();
       await offerPartUpdates(saved, preset.name ? preset.user_data : saved.user_data).catch(showFailedOffer);
       showWarnings(saved.name, saved.warnings);

@@ -129,10 +129,11 @@ export function waitingBatch(store, id) {
   };
 }
 
-/** @param {string} id @returns {Promise<Subject>} */
-export async function waitingTask(id) {
+/** @param {API.Store} store @param {string} id @returns {Promise<Subject>} */
+export async function waitingTask(store, id) {
   /** @type {API.Task} */
   let task = await api.task(id);
+  if (task.batch_id && task.review_row?.any_contents?.required) return waitingBatch(store, task.batch_id); // only a batch has that option
   return {
     title: `Approve ${task.erase ? 'erasing' : 'the install of'} ${task.machine_name}?`,
     kind: task.erase ? 'erase' : 'install', isOneMachine: true,

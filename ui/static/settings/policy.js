@@ -87,6 +87,7 @@ class PolicyForm {
           card({ title: 'Power', says: ['How LPMOS powers machines on and off through their BMCs. ', manual('power')] }, power.map((s) => s.el)),
           card({ title: 'History', says: ['Every node holds all tasks in memory. ', manual('monitoring#memory-and-task-retention')] }, retention.map((s) => s.el)))),
       this.wrong, this.bar);
+    this.form.addEventListener('discard', () => this.#discard());
     root.append(this.unread, this.form);
     this.leave = follow(app.store, (frame) => isAbout(frame, ['policy']), () => this.#load()).stop;
   }

@@ -47,6 +47,9 @@ test('a selected machine that boots stays selected, unless it has something to l
   const ticks = review(row('blank', off), row('data', off));
   assert.equal(ticks.take([row('blank'), row('data', { has_data: true })], false), true);
   assert.equal(ticked(ticks), 'blank');
+  const waiting = review(row('off', off));
+  waiting.take([row('off', { ...off, settings_hash: 'of a colleague' })], false);
+  assert.equal(ticked(waiting), '');
 });
 
 test('what changes, goes or arrives while the table is read is not ticked', () => {
