@@ -190,7 +190,7 @@ export class BatchSettings {
   /** Another image or installer inherits again what the last one refused. */
   #restoreLeftOut() {
     if (!this.#leftOut.size) return;
-    const restored = [...this.#leftOut.difference(this.#clearedOnAll)].filter((name) => !this.#has(this.form.read(), name)).flatMap(withAlternative);
+    const restored = [...this.#leftOut].filter((name) => !this.#clearedOnAll.has(name) && !this.#has(this.form.read(), name)).flatMap(withAlternative);
     this.#leftOut = new Set(this.#clearedOnAll);
     this.#fill(Object.fromEntries(Object.entries(this.#edits()).filter(([name]) => !restored.includes(name))));
   }
