@@ -81,7 +81,7 @@ for (const [choice, disk] of [['mine', 'nvme'], ['theirs', 'ssd']]) {
 
 test('a network form and a network file are one conflict', async (t) => {
   const node = await startNode({ machines: 1 }), file = 'version: 2\nethernets: {eth0: {dhcp4: true}}\n';
-  await node.api('presets/web', {}, 'PUT');
+  await node.api('presets/web', { disk: 'ssd' }, 'PUT');
   const page = await visit(t, node, 'presets');
   await page.click('[aria-label="Edit web"]');
   await page.$$eval('dialog details', (all) => all.forEach((el) => { el.open = true; }));
