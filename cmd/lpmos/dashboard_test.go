@@ -24,7 +24,8 @@ var doneByThePage = map[string][2]string{
 	"install":   {"review/subjects.js", "api.createBatch("},
 	"reinstall": {"batch/settings.js", "own_settings"},
 
-	"machine bios":        {"bmc/bios.js", "call('POST'"},
+	"machine bios":        {"bmc/bios_review.js", "call('POST'"},
+	"machine replace":     {"machine/replace.js", "/replace`"},
 	"machine cancel-job":  {"machine/bmc_job.js", "/bmc-job?"},
 	"machine raid":        {"bmc/raid.js", "'/raid-readings'"},
 	"machine raid create": {"review/raid.js", "'/raid-changes'"},

@@ -47,10 +47,11 @@ func disksMayHoldOS(m *Machine) bool {
 
 // DefaultAddress6 is planner.DefaultAddress6. The plan may be nil.
 func (m *Machine) DefaultAddress6(p *wire.Plan) string {
-	if p == nil || !m.NetbootedOverIPv6() {
+	agentIP, _ := netip.ParseAddr(m.AgentIP)
+	if p == nil || !agentIP.Is6() {
 		return ""
 	}
-	return planner.DefaultAddress6(p, m.ForPlanner())
+	return planner.DefaultAddress6(p, m.ForPlanner(), m.AgentIP)
 }
 
 // isKnownBlank is for boot decisions too.

@@ -81,7 +81,7 @@ func TestCheckRequest(t *testing.T) {
 		{"1", "count=2 ssd"}, {"raid1", "A,B"}, {" RAID 10 ", "hdd >= 1 TB"}, {"0", "count=1"}, {"50", "count=9"},
 		{"1", "100G,200G"}, {"1", `COUNT=2 controller="a b" model="x y" 480 GB`},
 		{"", "ssd", "invalid RAID level"}, {"7", "ssd", "invalid RAID level"}, {"1", " ", "names no drives"},
-		{"1", "count=3", "exactly 2"}, {"1", "sdd", "not 1"}, {"5", "A,B", "at least 3"}, {"10", "count=5", "even"},
+		{"1", "count=3", "exactly 2"}, {"1", "sdd", "is no rule"}, {"5", "A,B", "at least 3"}, {"10", "count=5", "even"},
 		{"50", "count=7", "equal groups"}, {"60", "count=6", "equal groups"}, {"1", "A,a", "twice"}, {"1", "A,,B", "empty"},
 		{"1", "count=0", "one count"}, {"1", "count=2 count=2", "one count"}, {"1", "count=2 sdd", "invalid rule"},
 		{"1", "count=2 A,B", "invalid rule"}, {"1", "<1XB", "invalid rule"}, {"1", "vendor=x", "model=TEXT"},

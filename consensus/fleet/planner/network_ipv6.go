@@ -57,8 +57,8 @@ func recordedAddress6(m *planning.Machine) string {
 
 // DefaultAddress6 returns the plan's static address if it is that default, or "". It does not parse the configuration,
 // because lists call it for every machine.
-func DefaultAddress6(p *wire.Plan, m *planning.Machine) string {
-	for _, address := range []string{recordedAddress6(m), m.AgentIPv6 + "/64"} {
+func DefaultAddress6(p *wire.Plan, m *planning.Machine, agentIP string) string {
+	for _, address := range []string{recordedAddress6(m), agentIP + "/64"} {
 		if strings.Contains(p.FirstBoot.NetworkConfig, `addresses: ["`+address+`"]`) {
 			return addrOf(address).String()
 		}

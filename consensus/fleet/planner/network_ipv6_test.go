@@ -88,7 +88,7 @@ func TestTheOSKeepsTheAgentsAddressWithoutIPv4(t *testing.T) {
 				t.Fatalf("refused: %s", said)
 			}
 			config := plan.FirstBoot.NetworkConfig
-			if strings.Contains(config, kept) != c.keeps || (DefaultAddress6(&plan, p.Machine) == agentIPv6) != c.keeps {
+			if strings.Contains(config, kept) != c.keeps || (DefaultAddress6(&plan, p.Machine, p.Machine.AgentIPv6) == agentIPv6) != c.keeps {
 				t.Errorf("want the agent's address: %v, got\n%s", c.keeps, config)
 			}
 			if strings.Contains(said, "report its first boot") != c.warns {
@@ -104,7 +104,7 @@ func TestAnImageWithoutFirstBootDataIsNotPromisedTheAgentsAddress(t *testing.T) 
 	p.Machine.AgentIPv6, p.Machine.IPv6Only = agentIPv6, true
 	p.Image.Facts.NoSeed = "its partition table is full"
 	plan, said := p.plan()
-	if !plan.Installs() || DefaultAddress6(&plan, p.Machine) != "" || strings.Contains(said, "keeps the address") {
+	if !plan.Installs() || DefaultAddress6(&plan, p.Machine, p.Machine.AgentIPv6) != "" || strings.Contains(said, "keeps the address") {
 		t.Errorf("got the network %q and %s, want an install without the agent's address", plan.FirstBoot.NetworkConfig, said)
 	}
 	if !strings.Contains(said, "cannot configure the network") {

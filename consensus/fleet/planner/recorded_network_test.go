@@ -14,7 +14,7 @@ func TestTheRecordedAddress6IsTheDefaultWithoutIPv4(t *testing.T) {
 	p.Machine.Address6, p.Machine.Gateway6 = "2001:db8:1::5", "fe80::1"
 	plan, said := p.plan()
 	config := plan.FirstBoot.NetworkConfig
-	if DefaultAddress6(&plan, p.Machine) != "2001:db8:1::5" || !strings.Contains(config, `via: "fe80::1"`) {
+	if DefaultAddress6(&plan, p.Machine, p.Machine.AgentIPv6) != "2001:db8:1::5" || !strings.Contains(config, `via: "fe80::1"`) {
 		t.Errorf("got this network, want the record's address and gateway:\n%s", config)
 	}
 	if strings.Contains(said, "will not get") {
