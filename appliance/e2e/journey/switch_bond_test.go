@@ -24,7 +24,6 @@ func TestAnImageNegotiatesLACPWithASwitch(t *testing.T) {
 	m, key := r.state().Machines[0], newKey(t)
 	sw := r.plugIntoSwitch(20)
 	r.powerOn(m.Name)
-	sw.fallBackTo(0)
 	r.importImage("debian", quickDebian(t))
 	s := &mirrored{rack: r, name: m.Name, mac: m.MAC, id: r.machineOf(m.MAC).ID, key: key}
 

@@ -35,13 +35,15 @@ func (r *rack) plugIntoSwitch(farVLAN int) *openVSwitch {
 	s.run(s.command("ovs-vsctl", "--retry", "--timeout=60", "--no-wait", "init"))
 	s.start("ovs-vswitchd", "--disable-system")
 
-	// Firmware does not speak LACP. Without the fallback, the switch would drop its DHCP requests.
+	// Without the fallback, the switch would drop the firmware's DHCP requests. It is passive because iPXE answers LACP
+	// too seldom for the fast rate, so the bond would go down and up during a download.
 	s.run(s.command("sh", "-ec", `rack=$(ip -o link show "$1" | sed 's/.* master //; s/ .*//')
 		ip link set "$1" nomaster
 		ip link set "$2" nomaster
 		ovs-vsctl --timeout=60 add-br switch -- set bridge switch datapath_type=netdev \
-			-- add-bond switch bond "$1" "$2" lacp=active bond_mode=balance-tcp vlan_mode=native-untagged tag=1 trunks="1,$3" \
-				other_config:lacp-time=fast other_config:lacp-fallback-ab=true other_config:lacp-system-id="$4" \
+			-- add-bond switch bond "$1" "$2" lacp=passive bond_mode=balance-tcp vlan_mode=native-untagged tag=1 trunks="1,$3" \
+				other_config:lacp-time=fast other_config:lacp-fallback-ab=true other_config:bond-primary="$1" \
+				other_config:lacp-system-id="$4" \
 			-- add-port switch native tag=1 -- set interface native type=internal \
 			-- add-port switch tagged tag="$3" -- set interface tagged type=internal
 		ip link set native master "$rack" up
@@ -65,19 +67,12 @@ func (s *openVSwitch) start(daemon string, args ...string) {
 	})
 }
 
-// fallBackTo chooses the one member that carries traffic while the machine sends no LACP. It needs a link.
-func (s *openVSwitch) fallBackTo(member int) {
-	s.await("the switch has a link to the machine", func() bool {
-		return s.command("ovs-appctl", "bond/set-active-member", "bond", s.members[member]).Run() == nil
-	})
-}
-
 // awaitAggregated waits until LACP lets exactly that many members carry traffic.
 func (s *openVSwitch) awaitAggregated(members int) {
 	s.t.Helper()
 	s.await("the switch has negotiated LACP on "+strconv.Itoa(members)+" links", func() bool {
 		status := s.run(s.command("ovs-appctl", "lacp/show", "bond"))
-		return strings.Contains(status, "active negotiated") && strings.Count(status, "may_enable: true") == members
+		return strings.Contains(status, "passive negotiated") && strings.Count(status, "may_enable: true") == members
 	})
 }
 
